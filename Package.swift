@@ -45,9 +45,11 @@ let library: [Target] = [
         name: "RedlockEtcd",
         dependencies: base + ["RedlockJSON", .target(name: "CRedlockCurl", condition: .when(traits: ["Etcd"]))]),
     .target(name: "RedlockJSON", dependencies: ["RedlockPlatform"]),
+    // The decisions of jobs: which run is due, and what the nodes remember of it.
+    .target(name: "RedlockJobs", dependencies: ["RedlockCore", "RedlockJSON"]),
     // The public API, and the driver of the core.
-    .target(name: "Redlock", dependencies: base + ["RedlockRedis", sql, etcd]),
-    .target(name: "RedlockAdmin", dependencies: base + ["Redlock", "RedlockRedis"]),
+    .target(name: "Redlock", dependencies: base + ["RedlockJobs", "RedlockRedis", sql, etcd]),
+    .target(name: "RedlockAdmin", dependencies: base + ["Redlock", "RedlockJobs", "RedlockRedis"]),
     // What a node does with a command, for nodes in memory and for the simulator.
     .target(name: "RedlockNodeModel", dependencies: ["RedlockCore"]),
     .target(name: "RedlockTesting", dependencies: base + ["Redlock", "RedlockNodeModel"]),
@@ -72,15 +74,15 @@ let command: [Target] = [
     .target(
         name: "RedlockCLI",
         dependencies: base + [
-            "CRedlockProcess", "Redlock", "RedlockAdmin", "RedlockCommandSupport", "RedlockHost", "RedlockRedis", sql,
-            etcd,
+            "CRedlockProcess", "Redlock", "RedlockAdmin", "RedlockCommandSupport", "RedlockHost", "RedlockJobs",
+            "RedlockRedis", sql, etcd,
         ]),
     .executableTarget(name: "RedlockMain", dependencies: ["RedlockCLI"]),
 ]
 
 let simulation: [Target] = [
     .target(
-        name: "RedlockSimulation", dependencies: ["RedlockCore", "RedlockJSON", "RedlockNodeModel"],
+        name: "RedlockSimulation", dependencies: ["RedlockCore", "RedlockJobs", "RedlockJSON", "RedlockNodeModel"],
         path: "Simulation/Library"),
     // Real servers of every store on this machine, and a proxy that disturbs connections to them.
     .target(
@@ -177,9 +179,9 @@ if Context.environment["REDLOCK_WIRE_TESTS_ONLY"] != nil {
     package.targets.removeAll { ["RedlockCommandTests", "RedlockCoreTests"].contains($0.name) }
 }
 
-// `redlock-sim mutants` and `mutate` build with changed copies of the core and of the node model.
+// `redlock-sim mutants` and `mutate` build with changed copies of the core, the jobs and the node model.
 if let folder = Context.environment["REDLOCK_MUTATED_SOURCES"] {
-    for target in package.targets where ["RedlockCore", "RedlockNodeModel"].contains(target.name) {
+    for target in package.targets where ["RedlockCore", "RedlockJobs", "RedlockNodeModel"].contains(target.name) {
         target.path = "\(folder)/\(target.name)"
     }
     package.targets.removeAll { $0.isTest && !["RedlockAPITests", "RedlockCoreTests"].contains($0.name) }

@@ -22,7 +22,7 @@ struct LibraryCopy {
     init(in folder: String) throws {
         self.folder = folder
         try File.makeFolder(folder)
-        for module in ["RedlockCore", "RedlockNodeModel"] {
+        for module in ["RedlockCore", "RedlockJobs", "RedlockNodeModel"] {
             let files = try ChildProcess.run(["find", "Sources/\(module)", "-name", "*.swift", "-printf", "%P\\n"])
             guard files.status == .exited(0) else {
                 throw UsageError("this builds a copy of the library, so start it in the repository")

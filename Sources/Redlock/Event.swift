@@ -1,4 +1,5 @@
 internal import RedlockCore
+internal import RedlockPlatform
 
 extension Redlock {
     /// Something that happened, for logs and metrics; see ``Redlock/events(bufferingNewest:)``.
@@ -46,12 +47,26 @@ extension Redlock {
             public static let atRisk = Kind(rawValue: "atRisk")
             /// The lease is no longer at risk: it was extended, and more than a quorum of nodes has its key.
             public static let recovered = Kind(rawValue: "recovered")
-            /// The lease is lost, and its holder knows it. Its validity ends in ``Event/remaining``.
+            /// The lease is lost, and its holder knows it. Its validity ends in ``Event/remaining``. A shutdown or a hand-over is no loss.
             public static let lost = Kind(rawValue: "lost")
             /// The last reference to a lease went away before its release. It is not renewed any more, and its lock expires.
             public static let dropped = Kind(rawValue: "dropped")
             /// The lease was released.
             public static let released = Kind(rawValue: "released")
+            /// An attempt at ``Event/run`` began in this process.
+            public static let runStarted = Kind(rawValue: "runStarted")
+            /// The run is done. ``Event/code`` is `notRemembered` if too few nodes have recorded that.
+            public static let runSucceeded = Kind(rawValue: "runSucceeded")
+            /// An attempt at a run failed, or could not be recorded. ``Event/reason`` says why. If its process has died, the next
+            /// holder of the job's lock reports it. ``Event/code`` is `attemptsExhausted` if it was the last attempt.
+            public static let runFailed = Kind(rawValue: "runFailed")
+            /// This process waits for ``Event/remaining`` before it asks for a run that has failed.
+            public static let runDelayed = Kind(rawValue: "runDelayed")
+            /// An attempt at a run was cancelled or shut down. Another process can take the run over.
+            public static let runInterrupted = Kind(rawValue: "runInterrupted")
+            /// Scheduled runs were not done in time, and are left out. ``Event/run`` is the first of them, and ``Event/reason`` names
+            /// the run after the last. The next holder of the job's lock reports it.
+            public static let runSkipped = Kind(rawValue: "runSkipped")
             /// A connection to a node was established.
             public static let nodeConnected = Kind(rawValue: "nodeConnected")
             /// A node is unavailable: its connection ended, or the first connection failed. The next try is in
@@ -103,6 +118,8 @@ extension Redlock {
         public var request = 0
         /// The ``Lease/id`` in events about a lease, from `acquired` on. `redlock status` prints it too.
         public var lease: String?
+        /// The name of the run, in events about a job.
+        public var run: String?
         /// The position in the queue, from 1: the next one. Another process counts with its first request. Only in ``Kind/queued``; else 0.
         public var position = 0
         /// The time since the request, in ``Kind/acquired``, ``Kind/retry`` and ``Kind/refused``.
@@ -127,7 +144,7 @@ extension Redlock {
         public var pause: Duration?
         /// The reason in words; empty if there is nothing to say.
         public var reason = ""
-        /// The code of the error, in ``Kind/retry``, ``Kind/refused``, ``Kind/notExtended`` and ``Kind/lost``; nil in all other
+        /// The code of the error, in ``Kind/retry``, ``Kind/refused``, ``Kind/notExtended``, ``Kind/lost`` and some events of runs; nil in all other
         /// events. It tells ordinary contention (`heldByAnother`) from an outage (`unavailable`).
         public var code: RedlockError.Code?
 
@@ -144,7 +161,8 @@ extension Redlock.Event: CustomStringConvertible {
         var parts = [kind.rawValue]
         if let resource { parts.append("'\(resource)'") }
         if let node { parts.append(node) }
-        if let lease { parts.append("lease \(lease)") }
+        if let run { parts.append("run \(run.printable)") }
+        if let lease { parts.append("lease \(lease.printable)") }
         if position > 0 { parts.append("position \(position)") }
         if attempt > 0 { parts.append("attempt \(attempt)") }
         if let fencingToken { parts.append("token \(fencingToken)") }

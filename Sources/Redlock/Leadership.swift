@@ -28,7 +28,7 @@ extension Redlock {
     /// If the calling task is cancelled or the instance is shut down, `body` is cancelled, and when it has returned the lock is
     /// released. A process that waits learns of the release at once, and leads after one round trip.
     ///
-    /// To end the wait and let a running term finish, use ``withWaitsEnding(when:isolation:_:)``.
+    /// The signal of ``withWaitsEnding(when:isolation:_:)`` ends a term in the same way.
     ///
     /// - Parameters:
     ///   - resource: What the leader does, as the name of a lock.
@@ -55,8 +55,12 @@ extension Redlock {
         defer { driver.candidates.withLock { $0 -= 1 } }
         var number = 1
         while true {
-            var wait = Wait(deadline: .distantFuture, attemptsLeft: nil, endsIfDenied: true)
-            let lease = try await acquire(resource, LockKind<FencedLease>.candidate, ttl: ttl, &wait, autoRenew: true)
+            var wait = Wait.endless
+            let lease = try await acquire(resource, LockKind<FencedLease>.candidate, ttl: ttl, &wait, renewal: .scoped)
+            let stepDown = WaitScope.current?.add {
+                lease.state.stepDown(RedlockError(.lost, RedlockError.steppingDown, resource: resource))
+            }
+            defer { WaitScope.current?.remove(stepDown) }
             do {
                 guard
                     try await run(
@@ -79,5 +83,5 @@ extension Redlock {
 
 extension RedlockError {
     /// The message of the loss by which a leader steps down. Its lease is extended until the release.
-    static let steppingDown = "the leader steps down: a hand-over was requested"
+    static let steppingDown = "the leader steps down, for a hand-over or a graceful shutdown"
 }

@@ -1,4 +1,5 @@
 internal import RedlockCore
+internal import RedlockIO
 internal import RedlockPlatform
 
 /// A lock that is held until it is released or its validity ends.
@@ -97,7 +98,7 @@ extension Lease {
         state.withLock { $0.isAtRisk && $0.loss == nil && !$0.releaseBegun }
     }
 
-    /// Why the lease was lost; nil if no loss is known.
+    /// Why the holder must stop: an error with the code `lost`, `shutDown` or `timeLimitExceeded`; nil if it may go on.
     public var loss: RedlockError? {
         state.withLock { $0.loss }
     }
@@ -155,8 +156,9 @@ extension Lease {
     /// Cancelling a task runs its cancellation handlers, so the event loop leaves it to a side thread. With a manual clock it does
     /// not: the body must be cancelled when `advance` returns.
     func cancelAtLoss(_ body: Task<some Sendable, some Error>) {
-        state.onLoss { [isManual = driver.clock.isManual] loss in
+        state.onLoss { [isManual = driver.clock.isManual, paced = PacedTask.current] loss in
             guard loss != nil else { return }
+            paced?.renewPatience()
             if isManual { body.cancel() } else { SideThreads.shared.run { body.cancel() } }
         }
     }

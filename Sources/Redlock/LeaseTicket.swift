@@ -180,10 +180,10 @@ extension Redlock {
     /// It never extends the lock, and nodes in quarantine count. It uses the ticket's key prefix. It takes the time of
     /// two commands at most (see ``Configuration/nodeTimeout``), and can be repeated.
     ///
-    /// - Returns: How many nodes deleted the key; 0 if the lock was released before, or has expired.
+    /// - Returns: False if the lock had expired, or was lost or released before: another client may have had it meanwhile.
     /// - Throws: ``RedlockError`` with the code `unavailable` if no quorum of the ticket's nodes confirmed that the key is gone.
     @discardableResult
-    public func release(_ ticket: LeaseTicket) async throws(RedlockError) -> Int {
+    public func release(_ ticket: LeaseTicket) async throws(RedlockError) -> Bool {
         let origin = ticket.origin ?? TicketOrigin(self)
         let key = origin.keyPrefix + ticket.resource.bytes
         let looks = await look(at: [key])[0]
@@ -202,7 +202,8 @@ extension Redlock {
                 "too few of the ticket's nodes confirmed the release; the lock may last for the rest of its ttl",
                 resource: ticket.resource, votes: driver.votes(votes))
         }
-        return deleted
+        let lacking = zip(databases, votes).filter { $1 == .missing }.map(\.0)
+        return !origin.isFreed(by: lacking, deleted: 0)
     }
 
     /// Whether the ticket was made with another list of nodes, or with other names for them.

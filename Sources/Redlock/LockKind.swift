@@ -7,10 +7,9 @@ internal import RedlockCore
 /// let licence = try await redlock.tryLock("licences", .permit(of: 10))
 /// ```
 ///
-/// An exclusive lock can have several names: see ``Resource``. For a lock that leaves a completion record when its work is done, see
-/// ``Redlock/once(_:run:ttl:waitingUpTo:rememberedFor:isolation:_:)``.
+/// An exclusive lock can have several names: see ``Resource``.
 ///
-/// Shared locks, permits, several names and completion records need a quorum of Redis or Valkey nodes. Without it, and for a number out of
+/// Shared locks, permits and several names need a quorum of Redis or Valkey nodes. Without it, and for a number out of
 /// its range, a request fails at once with the code `invalidArgument`.
 public struct LockKind<Held: Lease>: Hashable, Sendable {
     private let form: LockForm
@@ -23,7 +22,7 @@ private enum LockForm: Hashable {
     case shared
     case permit(of: Int)
     case minimumHold(Duration)
-    case once(rememberedFor: Duration)
+    case job
     case candidate
 }
 
@@ -75,10 +74,8 @@ extension LockKind where Held == Lease {
 }
 
 extension LockKind {
-    /// An exclusive lock that leaves a completion record for this time if its work is done.
-    package static func once(rememberedFor memory: Duration) -> LockKind {
-        LockKind(form: .once(rememberedFor: memory))
-    }
+    /// The exclusive lock of a job.
+    static var job: LockKind { LockKind(form: .job) }
 
     /// An exclusive lock whose holder can be asked to step down.
     package static var candidate: LockKind { LockKind(form: .candidate) }
@@ -87,7 +84,7 @@ extension LockKind {
 
     /// The numbers of permits that a resource may have.
     package static var permits: ClosedRange<Int> { 1...Limits.permits }
-    /// The longest minimum hold, and the longest time for which nodes remember that work is done: 366 days.
+    /// The longest minimum hold: 366 days.
     package static var longest: Duration { .seconds(366 * 86_400) }
 }
 
@@ -96,9 +93,6 @@ extension LockKind {
 extension LockKind {
     var hasMinimumHold: Bool { if case .minimumHold = form { true } else { false } }
 
-    /// For how long the nodes remember that the work is done; nil for not at all.
-    var memory: Duration? { if case .once(let memory) = form { memory } else { nil } }
-
     /// Throws if a number is out of its range, or if the resource cannot have this kind of lock.
     func check(_ resource: Resource) throws(RedlockError) {
         let problem: String
@@ -106,7 +100,7 @@ extension LockKind {
         case .exclusive: return
         case _ where resource.isSeveral:
             problem =
-                "several resources have only a plain lock together: not a shared one, a permit, a minimum hold, a scheduled run or a leader"
+                "several resources have only a plain lock together: not a shared one, a permit, a minimum hold, or a leader"
         case .permit(let count) where !Self.permits.contains(count):
             problem = "the number of permits is \(count); it must be from 1 to \(Limits.permits)"
         case .minimumHold(let minimum) where !(.zero...Self.longest).contains(minimum):
@@ -124,9 +118,7 @@ extension LockKind {
         case .shared: (request.mode, hasFencing) = (.shared, false)
         case .permit(let count): (request.mode, hasFencing) = (.permit(0, of: UInt16(count)), false)
         case .minimumHold(let minimum): request.minimumHold = Nanoseconds(minimum)
-        case .once:
-            request.mode = .once
-            request.workload = .job
+        case .job: request.workload = .job
         case .candidate:
             request.stepsDown = true
             request.workload = .job

@@ -33,6 +33,12 @@ extension Redlock {
         return granting
     }
 
+    package func ask(_ request: AdminRequest, inPartitionOf key: [UInt8]) async -> [AdminRequest.Answers] {
+        await driver(for: key).adminRequest(request)
+    }
+
+    package func votes(_ votes: [Vote]) -> [NodeVote] { driver.votes(votes) }
+
     package func vote(_ failure: Vote.Failure, of node: Int) -> NodeVote { driver.nodeVote(.failed(failure), of: node) }
 
     /// Whether the time of a wait is over.

@@ -1,49 +1,78 @@
 internal import RedlockCore
+internal import RedlockIO
 
 extension Redlock {
-    /// Runs `body` in a task of its own, which is cancelled if the lease is lost or the caller is cancelled, and releases the lease.
+    /// Runs `body` under the lease, and releases it.
     ///
     /// - Returns: Nil if the lease was over before `body` began: it did not run, and the lease is not released.
+    /// - Throws: The loss of the lease, or else the error of `body`.
     func run<Held, Value>(
         _ body: (Held) async throws -> Value, under lease: Held, _ kind: LockKind<Held>,
         isolation: isolated (any Actor)?
     ) async throws -> Value? {
+        let result = await execute(under: lease, isolation: isolation) {
+            if kind.hasMinimumHold { try Task.checkCancellation() }
+            lease.beginWork(kind)
+            return try await body(lease)
+        }
+        guard let result else { return nil }
+        try await lease.releaseAfterWork()
+        return try result.get()
+    }
+
+    /// Runs `body` in a task of its own, which is cancelled if the lease is lost or the caller is cancelled.
+    ///
+    /// - Returns: Nil if the lease was over before `body` began.
+    func execute<Value>(under lease: Lease, isolation: isolated (any Actor)?, _ body: () async throws -> Value) async
+        -> Result<Value, any Error>?
+    {
         // A manual clock can pass the loss in no time, so the body begins only when a loss can cancel it.
         let watched = driver.clock.isManual ? Answering<Void>() : nil
-        let (held, executor) = (HeldLeases.ofThisTask + [lease], preferredExecutor())
-        let outcome = await withoutActuallyEscaping(body) { body in
+        let held = HeldLeases.ofThisTask + [lease]
+        let executor = preferredExecutor()
+        return await withoutActuallyEscaping(body) { body in
+            // Until the new task is watched, there are two that run.
+            let paced = PacedTask.current
+            paced?.resume()
             // The task runs on the actor, because it captures `isolation`.
-            let work = Task { () async throws -> EndedBody<Value>? in
+            let work = Task { () async throws -> BodyValue<Value>? in
                 await watched?.wait()
                 guard await lease.isValidAfterCheck() else { return nil }
-                if kind.hasMinimumHold { try Task.checkCancellation() }
-                lease.beginWork(kind)
                 let value = try await HeldLeases.holding(held, isolation: isolation) {
-                    try await withContextOfBody(executor, isolation: isolation) { try await body(lease) }
+                    try await withContextOfBody(executor, isolation: isolation, body)
                 }
-                // A body that checks its lease may stop before the loss has cancelled it.
-                let isInterrupted = Task.isCancelled || lease.loss != nil || kind.memory != nil && !lease.isValid
-                return EndedBody(value: value, end: isInterrupted ? .interrupted : .succeeded)
+                return BodyValue(value: value)
             }
             lease.cancelAtLoss(work)
             watched?.answer(())
-            return await withTaskCancellationHandler {
+            paced?.suspend()
+            let result = await withTaskCancellationHandler {
                 await work.result
             } onCancel: {
                 work.cancel()
             }
+            do { return try result.get().map { .success($0.value) } } catch { return .failure(error) }
         }
-        if case .success(nil) = outcome { return nil }
-        let end = (try? outcome.get())?.end ?? .failed
-        try await lease.finish(end, kind)
-        if kind.memory != nil, end == .interrupted {
-            try Task.checkCancellation()
-            throw RedlockError(
-                .lost, "the lease was not valid when the work ended, so the work does not count as done",
-                resource: lease.resource)
-        }
-        return try outcome.get()?.value
     }
+}
+
+extension Lease {
+    /// Notes that the work begins, so that a minimum hold applies.
+    package func beginWork(_ kind: LockKind<some Lease>) {
+        guard kind.hasMinimumHold else { return }
+        state.withLock { $0.hasMinimumHold = true }
+        driver.post(.beginWork(lock))
+    }
+
+    /// Releases the lock, and throws the loss of the lease if there was one.
+    package func releaseAfterWork() async throws(RedlockError) {
+        let lapse = await lossOrLapse()
+        await release(by: .release(lock))
+        if let loss = lapse ?? loss { throw loss }
+    }
+
+    /// Whether the release has failed to leave the rest of the minimum hold on a quorum.
+    package var isMinimumHoldLost: Bool { state.withLock { $0.isMinimumHoldLost } }
 }
 
 /// The task executor that the current task prefers. A new task does not inherit it.
@@ -67,11 +96,10 @@ private func withContextOfBody<Value>(
     }
 }
 
-/// What a body returned, and whether its work counts as done.
+/// What a body returned.
 ///
 /// The result of a task must be `Sendable`. The value need not be: it has one reader, which has the isolation of the task
 /// and reads it after the task has ended.
-private struct EndedBody<Value>: @unchecked Sendable {
+private struct BodyValue<Value>: @unchecked Sendable {
     let value: Value
-    let end: WorkEnd
 }

@@ -143,6 +143,15 @@ public final class Redlock: Sendable {
 
 // MARK: - Locking
 
+/// For how long a lease is renewed.
+package enum AutoRenewal {
+    case off
+    /// Until its release or a shutdown.
+    case on
+    /// Until its release, even during a shutdown. For callers that always release when their work has stopped.
+    case scoped
+}
+
 extension Redlock {
     /// Acquires the lock, runs `body` while the lock is renewed, and releases it.
     ///
@@ -192,7 +201,7 @@ extension Redlock {
         _ body: (Held) async throws -> Value
     ) async throws -> Value {
         while true {
-            let lease = try await acquire(resource, kind, ttl: ttl, &wait, autoRenew: true)
+            let lease = try await acquire(resource, kind, ttl: ttl, &wait, renewal: .scoped)
             if let value = try await run(body, under: lease, kind, isolation: isolation) { return value }
             try await giveUp(lease, &wait)
         }
@@ -236,7 +245,7 @@ extension Redlock {
         let resource = resource.lockResource
         var wait = self.wait(upTo: wait)
         while true {
-            let lease = try await acquire(resource, kind, ttl: ttl, &wait, autoRenew: autoRenew)
+            let lease = try await acquire(resource, kind, ttl: ttl, &wait, renewal: autoRenew ? .on : .off)
             if await lease.isValidAfterCheck() {
                 lease.beginWork(kind)
                 return lease
@@ -260,9 +269,10 @@ extension Redlock {
     ///
     /// If the work must not begin on such a lease, the caller checks the lease and calls ``giveUp(_:_:)``.
     package func acquire<Held>(
-        _ resource: Resource, _ kind: LockKind<Held> = .exclusive, ttl: Duration, _ wait: inout Wait, autoRenew: Bool
+        _ resource: Resource, _ kind: LockKind<Held> = .exclusive, ttl: Duration, _ wait: inout Wait,
+        renewal: AutoRenewal
     ) async throws -> Held {
-        let (request, driver) = try post(resource, kind, ttl: ttl, wait, autoRenew: autoRenew)
+        let (request, driver) = try post(resource, kind, ttl: ttl, wait, renewal: renewal)
         await WaitScope.suspend(interrupt: { request.cancel(at: driver) }) { request.suspend($0) }
         let (lease, attempts): (Held, Int)
         do {
@@ -276,7 +286,6 @@ extension Redlock {
             await lease.release()
             throw error
         }
-        if let memory = kind.memory { lease.noteAsLatestRun(for: memory) }
         return lease
     }
 
@@ -286,6 +295,7 @@ extension Redlock {
     package func giveUp(_ lease: Lease, _ wait: inout Wait) async throws(RedlockError) {
         let loss = await lease.lossOrLapse()
         await lease.release()
+        if let loss, loss.code == .shutDown { throw loss }
         let isSpent = wait.attemptsLeft.map { $0 <= 0 } ?? false
         guard isSpent || driver.clock.now() >= wait.deadline else { return }
         let reason = loss.map { ": \($0.message)" } ?? ""
@@ -296,14 +306,16 @@ extension Redlock {
 
     /// Checks the arguments and posts the request. The answer may come before the function returns.
     private func post(
-        _ resource: Resource, _ kind: LockKind<some Lease>, ttl: Duration, _ wait: Wait, autoRenew: Bool
+        _ resource: Resource, _ kind: LockKind<some Lease>, ttl: Duration, _ wait: Wait, renewal: AutoRenewal
     ) throws -> (LockRequest, Driver) {
         let isSeveral = resource.isSeveral
         let key = try isSeveral ? configuration.listKey(of: resource) : configuration.key(of: resource)
         try configuration.checkTTL(ttl, resource)
         var details = plainRequest
         (details.key, details.ttl, details.deadline) = (key, Nanoseconds(ttl), wait.deadline)
-        (details.autoRenew, details.mode) = (autoRenew, isSeveral ? .several : .exclusive)
+        details.autoRenew = renewal != .off
+        details.isScoped = renewal == .scoped
+        details.mode = isSeveral ? .several : .exclusive
         if details.maximumAttempts != wait.attemptsLeft { details.maximumAttempts = wait.attemptsLeft }
         details.endsIfDenied = wait.endsIfDenied && !hasChangingCredentials
         var hasFencing = kind.isFenced || configuration.fencing
@@ -324,18 +336,19 @@ extension Redlock {
         return (request, driver)
     }
 
-    /// Shuts down: waiting callers are refused, holders learn that their leases are lost, and the connections are
-    /// closed.
+    /// Shuts down: waiting callers are refused, holders are told to stop, and the connections are closed. It sends no event `lost`.
     ///
-    /// A lease keeps its keys until its holder releases it or its validity is over: the bodies of
-    /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` are cancelled, and finish under the lock. The function returns when all
-    /// leases have ended, and the nodes have confirmed the releases or the node timeout has passed. So release the
-    /// leases that you got from ``acquire(_:_:ttl:waitingUpTo:autoRenew:)``; otherwise the function waits until
-    /// they expire. A completion record or a minimum hold that the nodes do not confirm can add one TTL.
+    /// The bodies of locks, jobs and leaders are cancelled, and their calls throw `shutDown`. Their locks are renewed until they have
+    /// stopped, however long that takes. A lease from ``acquire(_:_:ttl:waitingUpTo:autoRenew:)`` is not renewed any more: release it,
+    /// or the function waits until it expires.
+    ///
+    /// The function returns when all leases have ended, and the nodes have confirmed the releases or the node timeout has passed. The
+    /// success of a run, or a minimum hold, that the nodes do not confirm can add one TTL. Called by a body, it only begins the shutdown.
     ///
     /// If nobody calls it, the same happens in the background when the instance and its leases no longer exist.
     public func shutdown() async {
-        for driver in drivers.dropFirst() { driver.post(.shutdown(nil)) }
+        for driver in drivers { driver.post(.shutdown(nil)) }
+        guard !HeldLeases.ofThisTask.contains(where: { $0.redlock === self }) else { return }
         for driver in drivers { await Suspension.wait { driver.post(.shutdown($0)) } }
     }
 }

@@ -34,11 +34,12 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let notExtended = Code(rawValue: "notExtended")
         /// The task was cancelled. Only in events: the caller gets `CancellationError`.
         package static let cancelled = Code(rawValue: "cancelled")
-        /// The work of a run is done, but fewer nodes than a quorum are known to remember it, so it may be done again. Only
-        /// for ``Redlock/once(_:run:ttl:waitingUpTo:rememberedFor:isolation:_:)``.
+        /// The work of a run is done, but fewer nodes than a quorum are known to remember it, so it may be done again.
         public static let notRemembered = Code(rawValue: "notRemembered")
-        /// Another client has done the scheduled run. Only in events: the caller gets nil.
-        package static let alreadyDone = Code(rawValue: "alreadyDone")
+        /// An attempt at a run took longer than ``JobPolicy/timeLimit``.
+        public static let timeLimitExceeded = Code(rawValue: "timeLimitExceeded")
+        /// A run has failed as often as ``JobPolicy/attempts`` allows.
+        public static let attemptsExhausted = Code(rawValue: "attemptsExhausted")
         /// The lease had been released.
         public static let released = Code(rawValue: "released")
         /// `shutdown()` was called.
@@ -103,6 +104,10 @@ extension RedlockError {
     public static var notExtended: Code { .notExtended }
     /// ``Code/notRemembered``, for `catch`.
     public static var notRemembered: Code { .notRemembered }
+    /// ``Code/timeLimitExceeded``, for `catch`.
+    public static var timeLimitExceeded: Code { .timeLimitExceeded }
+    /// ``Code/attemptsExhausted``, for `catch`.
+    public static var attemptsExhausted: Code { .attemptsExhausted }
     /// ``Code/released``, for `catch`.
     public static var released: Code { .released }
     /// ``Code/shutDown``, for `catch`.

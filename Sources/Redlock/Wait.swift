@@ -8,6 +8,8 @@ package struct Wait: Sendable {
     var attemptsLeft: Int?
     /// Whether the caller would wait for ever, so that a wrong password must end the wait.
     package var endsIfDenied = false
+
+    static let endless = Wait(deadline: .distantFuture, attemptsLeft: nil, endsIfDenied: true)
 }
 
 extension Redlock {

@@ -11,6 +11,7 @@ extension Redlock {
     /// ```
     ///
     /// After the signal, every call in `operation` that asks for a lock throws `CancellationError`, and this function then returns.
+    /// The body of a leader is cancelled, because it does not finish by itself.
     ///
     /// - Parameters:
     ///   - signal: Returns or throws when the waits are to end. It is cancelled if `operation` ends first.
@@ -69,9 +70,10 @@ final class WaitScope: Sendable {
         scope?.remove(id)
     }
 
-    fileprivate func remove(_ id: Int?) { if let id { state.withLock { $0.handlers[id] = nil } } }
+    func remove(_ id: Int?) { if let id { state.withLock { $0.handlers[id] = nil } } }
 
-    fileprivate func add(_ handler: @escaping @Sendable () -> Void) -> Int {
+    /// Calls the handler when the scope ends, or at once if it has ended.
+    func add(_ handler: @escaping @Sendable () -> Void) -> Int {
         let (id, hasEnded) = state.withLock { state in
             state.count += 1
             state.handlers[state.count] = handler

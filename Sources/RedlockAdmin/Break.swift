@@ -27,17 +27,13 @@ package struct Break: Sendable {
         let entries = values.compactMap { value in value.holders.first { $0.owner?.ownerID == ownerID } }
         let entry = entries.mostCommon { $0 }
         label = entry?.owner?.label ?? ""
-        // Copies of the run's completion record have other owner IDs. An old completion record that one node has kept stands only for itself.
-        let isSlot = entry?.isCompletionRecord == true && !held.isEmpty
         for value in values {
             switch value {
-            case .done(let completionRecord, _) where isSlot || completionRecord == ownerID:
-                add(.completionRecord(completionRecord, key: key, milliseconds: 0))
             case .lock(ownerID, _):
                 add(Command(.verb(.release()), key: key, ownerID: ownerID))
             case .sharedHolders(let want, _):
                 add(Command(.verb(.release()), key: key, ownerID: ownerID, mode: want.mode))
-            case .done, .lock, .reserved, .other: break
+            case .lock, .reserved, .other: break
             }
         }
     }

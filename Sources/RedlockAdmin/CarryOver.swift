@@ -1,6 +1,6 @@
 package import RedlockCore
 
-/// Whether the completion record or the minimum hold of one key must be copied to a new list of nodes.
+/// Whether the minimum hold or the long lock of one key must be copied to a new list of nodes.
 package enum CarryOver: Hashable, Sendable {
     /// The key has nothing that outlives the recovery time.
     case nothing
@@ -34,9 +34,7 @@ package enum CarryOver: Hashable, Sendable {
             return
         }
         let command =
-            report.value?.isCompletionRecord == true
-            ? Command.completionRecord(ownerID, key: key, milliseconds: time.millisecondsRoundedUp)
-            : Command(.verb(.repair(milliseconds: time.millisecondsRoundedUp)), key: key, ownerID: ownerID)
+            Command(.verb(.repair(milliseconds: time.millisecondsRoundedUp)), key: key, ownerID: ownerID)
         // The keys were not all set in the same moment.
         let having = nodes(lasting: time - recovery)
         let isConfirmed = quorum.isOutOfReach(without: having)
@@ -54,10 +52,9 @@ package enum CarryOver: Hashable, Sendable {
 }
 
 extension KeyReport {
-    /// Whether it is a completion record, or a lock that outlasts the step of the change in which clients have both lists.
+    /// Whether it is a lock that outlasts the step of the change in which clients have both lists.
     fileprivate func outlives(_ recovery: Nanoseconds) -> Bool {
         switch value {
-        case .done: remaining > .zero
         case .lock: remaining > recovery && remaining < .forever
         case .sharedHolders, .reserved, .other, nil: false
         }

@@ -65,10 +65,7 @@ package struct LockReport: Hashable, Sendable {
         let taken = owners.reduce(NodeSet()) { $0.union($1.nodes) }
         let reserving = all.filter { keys[$0]?.value == .reserved }
         // A holder may have a quorum of the old list, and an attempt that is under way more nodes of a new one.
-        let holders = owners.filter {
-            quorum.isMetInOneList(by: $0.nodes)
-                || $0.values[0].isCompletionRecord && quorum.isOutOfReach(without: $0.nodes)
-        }
+        let holders = owners.filter { quorum.isMetInOneList(by: $0.nodes) }
         self.holders = holders.compactMap(\.value)
         state = .free
         name(holders.isEmpty ? owners : holders, keys)
@@ -133,12 +130,10 @@ extension StoredValue {
         if case .sharedHolders(let want, _) = self { .sharedHolders(want, []) } else { self }
     }
 
-    /// The same for all keys of one holder, whatever their labels. All completion records of a run count as one, because a client that
-    /// passes a completion record on gives it its own owner ID.
+    /// The same for all keys of one holder, whatever their labels.
     fileprivate var identity: StoredValue {
         switch self {
         case .lock(let ownerID, _): .lock(ownerID, label: "")
-        case .done: .done(OwnerID(number: 0), label: "")
         case .sharedHolders, .reserved, .other: self
         }
     }

@@ -55,8 +55,6 @@ public struct LockStatus: Hashable, Sendable {
         public static let shared = Kind(rawValue: "shared")
         /// Holders of permits.
         public static let semaphore = Kind(rawValue: "semaphore")
-        /// Nobody holds the lock: the nodes remember that its work is done, and who did it.
-        public static let done = Kind(rawValue: "done")
     }
 
     /// A client that has keys.
@@ -169,7 +167,6 @@ extension LockStatus {
         (kind, permits) =
             switch report.key {
             case .sharedHolders(let want, _): (Kind(want), want.permits)
-            case .done: (.done, nil)
             case .lock, .reserved, .other, nil: (.exclusive, nil)
             }
         hasWaitingWriter = report.hasWaitingWriter
@@ -197,7 +194,7 @@ extension LockStatus {
 extension LockStatus.Owner {
     init(_ value: StoredValue) {
         switch value {
-        case .lock(let ownerID, let label), .done(let ownerID, let label):
+        case .lock(let ownerID, let label):
             self.init(id: ownerID.description, name: label, isForeign: false)
         case .other(let bytes): self.init(id: StoredValue.cut(bytes), name: "", isForeign: true)
         case .sharedHolders, .reserved: preconditionFailure("it has not one owner")
@@ -250,17 +247,12 @@ extension LockStatus: CustomStringConvertible {
         let time = remaining.map { "for another \(Self.seconds($0))" }
         let who = state == .held ? holdersInWords : owner?.description ?? ""
         return switch state {
-        case .held where kind == .done:
-            "the work of '\(resource)' is done, by \(who); \(of) remember it "
-                + (time ?? "for ever: the keys have no expiry")
         case .held:
             "'\(resource)' is held by \(who) \(time ?? "for ever: its keys have no expiry"), on \(of)"
                 + (hasWaitingWriter ? "; a request that excludes readers waits, so new ones are refused" : "")
         case .reserved:
             "nobody holds '\(resource)'; it is reserved for \(waiters.first?.description ?? "a client that waits")"
         case .free: "'\(resource)' is free"
-        case .leftover where kind == .done:
-            "'\(resource)' is free; only \(of) remember that its work is done, by \(who)"
         case .leftover:
             "'\(resource)' is free; \(of) have a key of \(who), whose attempt is under way or has died; "
                 + (remaining.map { "it expires in \(Self.seconds($0))" } ?? "it has no expiry")

@@ -1,8 +1,27 @@
 package import Redlock
 internal import RedlockCore
+internal import RedlockJobs
 
 extension Redlock {
-    /// Copies the completion records and minimum holds of resources to the nodes that lack them.
+    /// The names of the records that can be found without a search: that of the job, and that of its latest run.
+    package func recordNames(of job: Resource) async throws(RedlockError) -> [[UInt8]] {
+        let record = try await jobRecord(of: job)
+        guard record.version > 0 else { return [] }
+        return [RecordKey.job(job.bytes), record.latest.map { RecordKey.run($0.run.name, of: job.bytes) }].compactMap {
+            $0
+        }
+    }
+
+    /// Copies a record of a job to the nodes that lack it. Returns whether a quorum of each list has it now.
+    package func carryOver(record name: [UInt8], of job: [UInt8]) async -> Bool {
+        let lock = configuration.keyPrefixBytes + job
+        let reading = await readRecord(under: configuration.keyPrefixBytes + name, of: lock)
+        guard majority.isMet(by: reading.votes.granting) else { return false }
+        guard !reading.writeBacks.isEmpty else { return true }
+        return majority.isMet(by: await ask(.send(reading.writeBacks), inPartitionOf: lock).map(\.vote).granting)
+    }
+
+    /// Copies the minimum holds and long locks of resources to the nodes that lack them.
     ///
     /// - Parameter resources: At most ``resourcesPerStatus``.
     /// - Returns: The state of each resource before and after.

@@ -50,7 +50,7 @@ extension Redlock {
     /// later, and may work until then beside the next holder. A holder that had to wait for the lock learns of it at
     /// once.
     ///
-    /// It also removes one reader or one holder of a permit, ends a minimum hold, and lets a run that is done run again.
+    /// It also removes one reader or one holder of a permit, and ends a minimum hold.
     ///
     /// - Parameters:
     ///   - resource: The name of the lock, or several that are locked together.

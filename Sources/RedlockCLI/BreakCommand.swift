@@ -16,7 +16,7 @@ enum BreakCommand {
             Stop the holder instead if you can: it learns of this only with its next
             extension, and works until then beside the next holder. Only the lease with
             this owner ID ends, never that of a successor. It also removes a reader or a
-            permit, ends a minimum hold, and lets a run that is done run again.
+            permit, and ends a minimum hold.
             exit: 0 done, 1 no key has this owner ID, 64 wrong arguments, 69 not enough
               nodes answer, 75 the holder has another name
             """,
@@ -41,11 +41,7 @@ enum BreakCommand {
             }
             let isAsked = !arguments.has("yes") && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1
             if isAsked, !before.isEmpty {
-                let question =
-                    before[0].kind == .done
-                    ? "Let the work be done again?"
-                    : "Its holder may work on for up to 5 s. Take the lock away?"
-                Console.complain("\(before.lines)\n\(question) [y/N]")
+                Console.complain("\(before.lines)\nIts holder may work on for up to 5 s. Take the lock away? [y/N]")
                 guard await isConfirmed() else {
                     Console.complain("nothing was changed")
                     return ExitCode.free

@@ -3,14 +3,16 @@ import RedlockAdmin
 import RedlockCommandSupport
 import RedlockCore
 import RedlockIO
+import RedlockJobs
 
 /// `redlock admin carry-over`: copies what outlives the recovery time from the old list of nodes to the new one.
 enum CarryOverCommand {
     static let subcommand = Subcommand(
-        "carry-over", operands: "[RESOURCE...]", summary: "copies completion records and minimum holds to new nodes",
+        "carry-over", operands: "[RESOURCE...]", summary: "copies job records and minimum holds to new nodes",
         options: ReadOnlyClient.options + [ClientOptions.quarantine],
         notes: """
             Give both lists of nodes: REDLOCK_NODES='old,old,old | new,new,new'.
+            With one list, it fills a server that was replaced by an empty one.
             It searches the nodes by SCAN; RESOURCE limits it. It can be run again.
             exit: 0 the new list has everything, 64 wrong arguments, 69 incomplete
             """,
@@ -28,21 +30,22 @@ enum CarryOverCommand {
         configuration.quarantine = try ClientOptions.quarantine(arguments)
         let recovery = Duration(configuration.quarantineTimes.recovery)
         return try await ReadOnlyClient.using(arguments) { readOnlyClient in
-            guard let old = readOnlyClient.nodes.lists.first else {
-                throw UsageError("give the old list of nodes, '|', and the new one")
-            }
+            let old = readOnlyClient.nodes.lists.first ?? NodeSet(first: readOnlyClient.nodes.addresses.count)
             let named = arguments.operands
             for name in named { _ = try readOnlyClient.redlock.configuration.key(of: Resource(bytes: name)) }
-            // Only Redis nodes have runs, and only they can be searched.
-            let hasSlots = readOnlyClient.findsAll(
+            let canSearch = readOnlyClient.findsAll(
                 on: old.filter { readOnlyClient.nodes.addresses[$0].store == .redis }, of: [old])
-            guard hasSlots || !named.isEmpty else {
+            guard canSearch || !named.isEmpty else {
                 return fail("only Redis nodes can be searched; name the resources")
             }
-            guard hasSlots else { return try await copy(named, readOnlyClient.redlock, recovery) }
+            guard canSearch else {
+                var names = named
+                for name in named { names += try await readOnlyClient.redlock.recordNames(of: Resource(bytes: name)) }
+                return try await copy(names, readOnlyClient.redlock, recovery)
+            }
 
             let found = try await readOnlyClient.search(
-                named.count == 1 ? named[0] : [], limit: limit, within: searchTime, skipsNumbers: false)
+                named.count == 1 ? named[0] : [], limit: limit, within: searchTime, findsOnlyLocks: false)
             for line in found.failures { Console.complain("redlock admin carry-over: \(line)") }
             guard !found.isCut else {
                 return fail("the nodes have more than \(limit) keys; name one resource at a time")
@@ -51,7 +54,7 @@ enum CarryOverCommand {
                 return fail("too few of the old nodes could be searched")
             }
             let names = found.names.filter { name in
-                named.isEmpty || named.contains { name == $0 || name.starts(with: $0 + "@".utf8) }
+                named.isEmpty || named.contains(RecordKey.lock(of: name) ?? name)
             }
             return try await copy(names, readOnlyClient.redlock, recovery)
         }
@@ -62,6 +65,15 @@ enum CarryOverCommand {
     {
         var complete = 0
         var missing: [Resource] = []
+        for name in names {
+            guard let job = RecordKey.lock(of: name) else { continue }
+            if await redlock.carryOver(record: name, of: job) {
+                complete += 1
+            } else {
+                missing.append(Resource(bytes: job))
+            }
+        }
+        let names = names.filter { RecordKey.lock(of: $0) == nil }
         for start in stride(from: 0, to: names.count, by: keysPerStep) {
             let resources = names.dropFirst(start).prefix(keysPerStep).map { Resource(bytes: $0) }
             for (resource, state) in zip(resources, try await redlock.carryOver(resources, recovery: recovery)) {
@@ -77,15 +89,16 @@ enum CarryOverCommand {
                 }
             }
         }
-        Console.say("completion records and minimum holds on a quorum of the new list: \(complete)")
+        let list = redlock.lists.isEmpty ? "the only list" : "the new list"
+        Console.say("job records and minimum holds on a quorum of \(list): \(complete)")
         guard let first = missing.first else { return 0 }
         return fail(
             "\(missing.count) could not be copied or read, such as '\(first)'; `redlock status` shows its keys. "
-                + "A key that is in the way must expire first, and only Redis nodes can remember runs")
+                + "A key that is in the way must expire first")
     }
 
     private static func fail(_ message: String) -> Int32 {
-        Console.complain("redlock admin carry-over: \(message). Keep both lists until this succeeds.")
+        Console.complain("redlock admin carry-over: \(message). Remove no node until this succeeds.")
         return ExitCode.unavailable
     }
 }

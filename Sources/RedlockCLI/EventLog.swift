@@ -1,4 +1,5 @@
 import Redlock
+import RedlockAdmin
 import RedlockCommandSupport
 import RedlockPlatform
 
@@ -59,6 +60,8 @@ struct EventLog: Sendable {
             var object = JSONObject(event: event.kind.rawValue)
             if let resource = event.resource { object.add("resource", resource.jsonText) }
             if let node = event.node { object.add("node", node) }
+            if let run = event.run { object.add("run", run) }
+            if event.run != nil, let code = event.code { object.add("code", code.rawValue) }
             if let lease = event.lease { object.add("lease", lease) }
             if event.position > 0 { object.add("position", event.position) }
             if event.attempt > 0 { object.add("attempt", event.attempt) }
@@ -82,6 +85,16 @@ struct EventLog: Sendable {
         case .sameServer, .nodeEvicts, .nodeUnverified:
             // The set-up has a mistake, and is less safe than it seems.
             if let node = event.node { Console.complain("redlock: \(node): \(Self.words(event.reason))") }
+        case .runFailed:
+            let next =
+                event.code == .attemptsExhausted ? "no attempt is left" : "the next start of this run tries again"
+            Console.complain(
+                "redlock: attempt \(event.attempt) of run '\((event.run ?? "").excerpt())' failed: \(event.reason); \(next)"
+            )
+        case .runDelayed:
+            Console.complain(
+                "redlock: the last attempt has failed; retrying in \(LockStatus.seconds(event.remaining ?? .zero))")
+        case .runSkipped: Console.complain("redlock: skipped run \(event.run ?? ""): \(event.reason)")
         case .noProgress: Console.complain("redlock: \(event.reason)")
         default: break
         }
@@ -90,7 +103,7 @@ struct EventLog: Sendable {
     /// Converts a text of the library to the command's terms: settings become options.
     static func words(_ text: String) -> String {
         let settings = [
-            "Configuration.maximumHold": "--max-hold",
+            "Configuration.maximumHold": "--max-hold", "JobPolicy.attempts": "--attempts",
             "Configuration.watchesClocks": "see `redlock doctor`", "Configuration.quarantine": "--quarantine",
         ]
         return settings.reduce(text) { text, setting in
@@ -194,12 +207,18 @@ extension EventLog {
         }
     }
 
-    /// Prints that another machine has run the command for the run. That is normal, so cron must not send a mail about it.
-    func alreadyDone(_ lock: Resource) {
+    /// Prints that another machine has done the run, or is doing it. That is normal, so cron must not send a mail about it.
+    func leftToOthers(_ run: ScheduledRun, of job: Resource, isDone: Bool) {
         switch format {
         case .quiet: break
-        case .text: Console.complain("redlock: '\(lock)' is done already", isLast: true)
-        case .json: log("alreadyDone") { $0.add("resource", lock.jsonText) }
+        case .text:
+            let state = isDone ? "is done already" : "is running in another process"
+            Console.complain("redlock: run '\(run.name.printable)' of '\(job)' \(state)")
+        case .json:
+            log(isDone ? "alreadyDone" : "alreadyRunning") {
+                $0.add("resource", job.jsonText)
+                $0.add("run", run.name)
+            }
         }
     }
 

@@ -9,6 +9,8 @@ package enum ExitCode {
     static let split: Int32 = 2
     static let usage = Program.usageCode
     package static let unavailable: Int32 = 69
+    /// The run has failed as often as `--attempts` allows.
+    static let attemptsExhausted: Int32 = 70
     static let system: Int32 = 71
     static let outputFailed: Int32 = 74
     static let heldByAnother: Int32 = 75

@@ -65,6 +65,7 @@ extension RunCommand {
             let outcome = await run(jobs.current, options, redlock, log)
             hasRun = hasRun || jobs.current.hasStarted
             switch outcome {
+            case .skipped: return outcome
             case _ where jobs.isToEnd || Task.isCancelled: return outcome
             case .done(let end) where end.wasEndedByUser, .lost(_, let end) where end.wasEndedByUser: return outcome
             case .notStarted(let error as RedlockError) where error.code == .accessDenied: return outcome

@@ -13,7 +13,7 @@ extension [LockStatus] {
         let rows = map { status in
             [
                 status.resource.description,
-                status.state == .held && status.kind == .done ? "done" : status.state.rawValue,
+                status.state.rawValue,
                 status.remaining.map(LockStatus.seconds) ?? "-",
                 "\(status.keys)/\(status.nodes.count)", status.fencingToken.map(String.init) ?? "-",
                 String(status.waiting),
@@ -52,7 +52,7 @@ extension LockStatus {
     }
 
     /// One line. Later versions may add members and states; `version` changes if the meaning of a member changes.
-    var json: String {
+    var json: JSONObject {
         var object = JSONObject()
         object.add("schema", "redlock-status")
         object.add("version", 1)
@@ -63,7 +63,7 @@ extension LockStatus {
         owner?.add(to: &object)
         if kind != .exclusive { object.add("kind", kind.rawValue) }
         if let permits { object.add("permits", permits) }
-        if kind != .exclusive, kind != .done {
+        if kind != .exclusive {
             object.add("holders", holders.map(\.json))
             object.add("holder_count", holderCount)
         }
@@ -90,7 +90,7 @@ extension LockStatus {
                 }
                 return object
             })
-        return object.text
+        return object
     }
 }
 

@@ -1,78 +1,93 @@
 import Redlock
 import RedlockCommandSupport
+import RedlockIO
 import RedlockPlatform
 
 /// The arguments of `redlock run` for a command that runs once for a run, on one of many machines.
 struct OnceOptions: Sendable {
     let run: ScheduledRun
-    /// How long the nodes remember that the run is done.
+    let timetable: Timetable?
+    /// How long the nodes remember the run.
     let memory: Duration
-    /// The exit code if the run is done already.
-    let exitCode: Int32
+    private(set) var policy = JobPolicy()
+    /// Whether to exit with 0 if the run is another machine's.
+    let isContentWithOthers: Bool
 
     /// The options that name a run.
     static let names = ["once", "every", "schedule"]
+    /// A scheduler starts its job within this time, even if it has to pull an image first.
+    private static let usualDelay = Duration.seconds(600)
 
     static let options: [Option] = [
-        .init("schedule", .text("CRON"), "once for the time that is due by CRON_TZ or TZ: '0 3 * * *'"),
-        .init("every", .text("PERIOD"), "the same by a period and an offset in UTC: 15m, 1d+3h"),
+        .init("schedule", .text("CRON"), "once for the time that is due: '0 3 * * *'"),
+        .init("time-zone", .text("ZONE"), "of --schedule: Europe/Berlin (CRON_TZ, or else TZ)"),
+        .init("every", .text("PERIOD"), "once for each period, with an offset in UTC: 15m, 1d+3h"),
         .init("once", .text("NAME"), "once for this name, such as a date or a version"),
-        .init("once-for", .text("TIME"), "how long the nodes remember that it is done (1d)"),
-        .init("once-ok", "exit with 0 if it is done already (77)"),
+        .init("once-for", .text("TIME"), "how long the nodes remember the run, at least (1d)"),
+        .init("once-ok", "exit with 0 if it is done (77) or runs elsewhere (75)"),
+        .init("attempts", .text("COUNT"), "how often a run may fail, on all machines (3)"),
+        .init("retry-delay", .text("TIME"), "pause after a failure; it doubles each time (5s)"),
+        .init("starting-deadline", .text("TIME"), "skip a run not begun by then (none)"),
     ]
 
     /// Nil if the arguments have no run.
     init?(_ arguments: Arguments) throws(UsageError) {
-        let memory = try arguments.time("once-for", .seconds(1) ... .seconds(365 * 86_400))
-        let given = Self.names.filter(arguments.has)
+        try Self.checkTogether(arguments)
+        guard let name = Self.names.first(where: arguments.has), let text = arguments.value(name) else { return nil }
+        let schedule: Schedule? =
+            switch name {
+            case "once": nil
+            case "every": try Self.schedule(every: text)
+            default: .cron(text, timeZone: arguments.value("time-zone"))
+            }
+        do throws(RedlockError) {
+            timetable = try schedule.map(Timetable.init)
+            run = try timetable?.run(startedAt: WallClock.microseconds / 1_000) ?? ScheduledRun(text)
+        } catch {
+            throw UsageError("--\(name): \(error.message)")
+        }
+        memory = try arguments.time("once-for", JobPolicy.timeLimits) ?? .seconds(86_400)
+        isContentWithOthers = arguments.has("once-ok")
+        policy.attempts = try arguments.number("attempts", JobPolicy.attemptLimits, otherwise: policy.attempts)
+        policy.retryDelay = try arguments.time("retry-delay", JobPolicy.delayLimits) ?? policy.retryDelay
+        policy.startingDeadline = try arguments.time("starting-deadline", JobPolicy.timeLimits)
+    }
+
+    /// Says that this start is far from any due time, as when the scheduler has another time zone; nil if it is near one.
+    var lateStartWarning: String? {
+        guard case .cron(_, let zone) = timetable, let due = run.dueTime else { return nil }
+        let delay = .microseconds(WallClock.microseconds) - due
+        guard delay > Self.usualDelay else { return nil }
+        let minutes = delay.components.seconds / 60
+        return
+            "started \(minutes / 60) h \(minutes % 60) min after the last due time, \(run), with --schedule in the time zone "
+            + "\(zone.name.excerpt()). If the scheduler has another zone, name that with --time-zone"
+    }
+
+    private static func checkTogether(_ arguments: Arguments) throws(UsageError) {
+        let given = names.filter(arguments.has)
         guard given.count <= 1 else {
             throw UsageError("give either --\(given[0]) or --\(given[1]): both name the run")
         }
-        guard let name = given.first, let text = arguments.value(name) else {
-            guard memory == nil, !arguments.has("once-ok") else {
-                throw UsageError("--once-for and --once-ok need --once, --schedule or --every")
-            }
-            return nil
+        if arguments.has("time-zone"), given != ["schedule"] { throw UsageError("--time-zone needs --schedule") }
+        if arguments.has("starting-deadline"), given == ["once"] {
+            throw UsageError("--starting-deadline needs --schedule or --every")
         }
-        run =
-            switch name {
-            case "once": try Self.run(text)
-            case "every": try Self.run(every: text)
-            default: try Self.run(schedule: text)
-            }
-        self.memory = run.memory(atLeast: memory ?? .seconds(86_400))
-        exitCode = arguments.has("once-ok") ? 0 : ExitCode.alreadyDone
-    }
-
-    private static func run(_ text: String) throws(UsageError) -> ScheduledRun {
-        guard !text.isEmpty else {
+        if given.isEmpty, let stray = options.map(\.name).first(where: arguments.has) {
+            throw UsageError("--\(stray) needs --once, --schedule or --every")
+        }
+        if arguments.value("once") == "" {
             throw UsageError("--once needs a name that is the same on all machines, such as a date")
         }
-        return ScheduledRun(text)
     }
 
-    private static func run(schedule text: String) throws(UsageError) -> ScheduledRun {
-        // cronie starts a job by the zone of CRON_TZ, and passes that variable on. COMMAND keeps its own TZ.
-        let own = unsafe getenv("TZ").map { unsafe String(cString: $0) }
-        if let zone = unsafe getenv("CRON_TZ"), unsafe zone.pointee != 0 { unsafe setenv("TZ", zone, 1) }
-        defer { if let own { unsafe setenv("TZ", own, 1) } else { unsafe unsetenv("TZ") } }
-        do { return try ScheduledRun.due(schedule: text) } catch {
-            throw UsageError(
-                "--schedule: \(error.message)" + (unsafe getenv("CRON_TZ") == nil ? "" : " (CRON_TZ replaces TZ)"))
-        }
-    }
-
-    private static func run(every text: String) throws(UsageError) -> ScheduledRun {
+    private static func schedule(every text: String) throws(UsageError) -> Schedule {
         let parts = text.split(separator: "+", maxSplits: 1, omittingEmptySubsequences: false)
         let times = parts.compactMap { Duration(argument: String($0)) }
         guard times.count == parts.count else {
             throw UsageError(
                 "--every '\(text.withoutCredentials)' is not a period; write 15m, or 1d+3h for every day at 03:00 UTC")
         }
-        do throws(RedlockError) {
-            return try ScheduledRun.due(every: times[0], offset: times.count > 1 ? times[1] : .zero)
-        } catch {
-            throw UsageError("--every \(text): \(error.message)")
-        }
+        return .every(times[0], offset: times.count > 1 ? times[1] : .zero)
     }
 }

@@ -45,13 +45,13 @@ struct ReadOnlyClient {
     }
 
     /// Finds the names of locks that begin with the prefix.
-    func search(_ prefix: [UInt8], limit: Int, within time: Duration, skipsNumbers: Bool = true) async throws
+    func search(_ prefix: [UInt8], limit: Int, within time: Duration, findsOnlyLocks: Bool = true) async throws
         -> KeySearch.Report
     {
         var search = KeySearch(
             keySpaces, prefix: prefix, limit: limit,
             stepTimeout: Nanoseconds(redlock.configuration.nodeTimeout), timeLimit: Nanoseconds(time))
-        search.skipsNumbers = skipsNumbers
+        search.findsOnlyLocks = findsOnlyLocks
         return try await search.run(on: nodes.addresses)
     }
 

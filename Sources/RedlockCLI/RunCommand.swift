@@ -16,8 +16,6 @@ enum RunCommand {
     private static let resourceVariable = "REDLOCK_RESOURCE"
     /// The environment variable with the number of the permit, with `--permits`.
     private static let permitVariable = "REDLOCK_PERMIT"
-    /// The environment variable with the run of `--once`, `--every` or `--schedule`.
-    private static let runVariable = "REDLOCK_RUN"
 
     @MainThread
     private static func run(_ options: RunOptions) async -> Int32 {
@@ -56,6 +54,8 @@ enum RunCommand {
         /// The lock was lost, or the nodes do not remember that the command is done.
         case lost(RedlockError, Job.Outcome)
         case notStarted(any Error)
+        /// The run is another machine's, or it is too late for it.
+        case skipped(exitCode: Int32)
     }
 
     /// Acquires the lock and runs the command. If the lock is over right before the start, it is acquired again,
@@ -67,11 +67,14 @@ enum RunCommand {
         log.beginWait(
             for: options.resource, heldByParent: HeldLocks.inherited.holder(of: options.keys, on: redlock.databases))
         do {
+            if let once = options.once {
+                return try await runOnce(job, once: once, options: options, redlock: redlock, log: log)
+            }
             var wait = redlock.wait(upTo: options.wait)
             wait.endsIfDenied = options.isForever
             while true {
                 let lease = try await redlock.acquire(
-                    options.lock, options.kind, ttl: options.ttl, &wait, autoRenew: true)
+                    options.resource, options.kind, ttl: options.ttl, &wait, renewal: .scoped)
                 if let outcome = await run(job, under: lease, options, redlock, log) { return outcome }
                 try await redlock.giveUp(lease, &wait)
             }
@@ -85,22 +88,8 @@ enum RunCommand {
     private static func run(
         _ job: Job, under lease: Lease, _ options: RunOptions, _ redlock: Redlock, _ log: EventLog
     ) async -> Outcome? {
-        let watch = MainThread.start {
-            if let loss = await lease.waitForLoss() { job.endBecauseLost(EventLog.words(loss.description)) }
-        }
-        let handOver = MainThread.start { for await _ in lease.requestsToStepDown() { job.stepDown() } }
-        defer { for task in [watch, handOver] { task.cancel() } }
         do {
-            let names = options.resource.all.map(\.bytes).joined(separator: [UInt8(ascii: "\n")])
-            var environment = [[UInt8]("\(resourceVariable)=".utf8) + names]
-            environment.append(HeldLocks.inherited.adding(options.keys, on: redlock.databases).variable)
-            if let run = options.once?.run { environment.append([UInt8]("\(runVariable)=\(run)".utf8)) }
-            if let permit = lease.permit { environment.append([UInt8]("\(permitVariable)=\(permit)".utf8)) }
-            if let token = lease.fencingTokenIfAny {
-                environment.append([UInt8]("\(Job.fencingVariable)=\(token)".utf8))
-            }
-            let outcome = try await job.run(
-                environment: environment, validity: { lease.isValid ? lease.remaining : .zero })
+            let outcome = try await execute(job, under: lease, options: options, redlock: redlock)
             return await finish(lease, after: job, outcome, options, log)
         } catch is Job.LockIsOver {
             return nil
@@ -110,40 +99,61 @@ enum RunCommand {
         }
     }
 
+    /// Runs the command, and ends it if the lease is lost.
+    ///
+    /// - Parameter variables: For its environment, as `NAME=value`.
+    /// - Throws: The same as ``Job/run(environment:validity:)``.
+    @MainThread
+    static func execute(
+        _ job: Job, under lease: Lease, adding variables: [String] = [], options: RunOptions, redlock: Redlock
+    ) async throws -> Job.Outcome {
+        let watch = MainThread.start {
+            if let loss = await lease.waitForLoss() { job.endBecauseLost(EventLog.words(loss.description)) }
+        }
+        let handOver = MainThread.start { for await _ in lease.requestsToStepDown() { job.stepDown() } }
+        defer { for task in [watch, handOver] { task.cancel() } }
+        var variables = variables
+        if let permit = lease.permit { variables.append("\(permitVariable)=\(permit)") }
+        if let token = lease.fencingTokenIfAny { variables.append("\(Job.fencingVariable)=\(token)") }
+        var environment = variables.map { [UInt8]($0.utf8) }
+        let names = options.resource.all.map(\.bytes).joined(separator: [UInt8(ascii: "\n")])
+        environment.append([UInt8]("\(resourceVariable)=".utf8) + names)
+        environment.append(HeldLocks.inherited.adding(options.keys, on: redlock.databases).variable)
+        return try await job.run(environment: environment, validity: { lease.isValid ? lease.remaining : .zero })
+    }
+
     /// Releases the lease after the command has run.
     @MainThread
     private static func finish(
         _ lease: Lease, after job: Job, _ outcome: Job.Outcome, _ options: RunOptions, _ log: EventLog
     ) async -> Outcome {
-        let isInterrupted = outcome.ending != nil || outcome.interruption != nil
-        let end: WorkEnd = isInterrupted ? .interrupted : outcome.exitCode == 0 ? .succeeded : .failed
         // Only the release depends on this, so it need not come at the start of the command.
         lease.beginWork(options.kind)
-        let isMarking = options.once != nil && end == .succeeded
-        let code = isMarking || outcome.ending != nil ? ExitCode.lost : outcome.exitCode
-        let watch =
-            isMarking || options.minimumHold != nil ? watchRelease(job, upTo: options.ttl, exitCode: code, log) : nil
+        let code = outcome.ending != nil ? ExitCode.lost : outcome.exitCode
+        let watch = options.minimumHold != nil ? watchRelease(job, upTo: options.ttl, exitCode: code, log) : nil
         defer { watch?.cancel() }
         do {
-            try await lease.finish(end, options.kind)
+            try await lease.releaseAfterWork()
         } catch {
             return .lost(error, outcome)
         }
-        if lease.tooFewRemembering != nil {
+        if lease.isMinimumHoldLost {
             log.warning(
                 "no quorum of nodes is known to keep the lock for --at-least: another process may get it earlier",
                 RedlockError.Code.notRemembered.rawValue)
         }
         guard outcome.ending != nil else { return .done(outcome) }
-        // The coordinator had not noted the loss yet.
-        return .lost(
-            RedlockError(.lost, "the lock ran out, or nearly, while the command was stopped", resource: lease.resource),
-            outcome)
+        return .lost(lossWhileStopped(of: lease.resource), outcome)
+    }
+
+    /// Why a command was ended although the client had not noted a loss yet.
+    static func lossWhileStopped(of resource: Resource) -> RedlockError {
+        RedlockError(.lost, "the lock ran out, or nearly, while the command was stopped", resource: resource)
     }
 
     /// Prints a line if the nodes take long to keep what the release leaves, and ends the program if it is asked to end.
     @MainThread
-    private static func watchRelease(_ job: Job, upTo limit: Duration, exitCode: Int32, _ log: EventLog) -> Task<
+    static func watchRelease(_ job: Job, upTo limit: Duration, exitCode: Int32, _ log: EventLog) -> Task<
         Void, any Error
     > {
         MainThread.start {
@@ -179,10 +189,11 @@ extension RunCommand {
                 return outcome.exitCode
             }
             log.failure(
-                "'\(options.lock)' is not done: the command exited with 0, but signal \(signal) had asked it to end",
+                "'\(options.resource)' is not done: the command exited with 0, but signal \(signal) had asked it to end",
                 code: "interrupted",
                 hint: options.once == nil ? "" : "the next process that asks for the run runs it again")
             return ExitCode.signal(signal)
+        case .skipped(let exitCode): return exitCode
         case .lost(let error, let outcome):
             log.failure(
                 EventLog.words(error.description), code: error.code.rawValue,
@@ -197,10 +208,6 @@ extension RunCommand {
                 log.failure("\(error)", code: "failed")
                 return ExitCode.system
             }
-            if error.code == .alreadyDone {
-                log.alreadyDone(options.lock)
-                return options.once?.exitCode ?? ExitCode.alreadyDone
-            }
             let hint = error.code == .heldByAnother ? parent.map(\.hint) : nil
             log.failure(
                 EventLog.words(error.description), code: error.code.rawValue, hint: hint ?? log.hint(for: error.code))
@@ -208,6 +215,7 @@ extension RunCommand {
             case .heldByAnother: return options.conflictExitCode
             case .unavailable, .expired, .accessDenied: return ExitCode.unavailable
             case .invalidArgument: return ExitCode.usage
+            case .attemptsExhausted: return ExitCode.attemptsExhausted
             default: return ExitCode.system
             }
         }

@@ -23,15 +23,12 @@ struct RunOptions: Sendable {
     let isForever: Bool
     let job: Job.Settings
 
-    /// What is locked.
-    var lock: Resource { once?.run.lock(of: resource) ?? resource }
     var kind: LockKind<Lease> {
-        if let once { return .once(rememberedFor: once.memory) }
         if isForever, sharing == nil, resource.all.count == 1 { return .candidate }
         return sharing ?? minimumHold.map { .exclusive(holdingAtLeast: $0) } ?? .exclusive
     }
     /// The keys on the nodes: the prefix and each name.
-    var keys: [[UInt8]] { lock.all.map { configuration.keyPrefixBytes + $0.bytes } }
+    var keys: [[UInt8]] { resource.all.map { configuration.keyPrefixBytes + $0.bytes } }
 
     static let options: [Option] =
         [
@@ -65,7 +62,8 @@ struct RunOptions: Sendable {
         TIME: seconds, or 500ms, 1.5m, 2h, 1d
         URL: redis[s]://[user:password@]host[:port][/db], redis+sentinel://a,b,c/NAME
         exit: COMMAND's code, 128 + n for signal n; 64 wrong arguments, 69 no quorum,
-          71 system error, 75 lock held, 76 lost, 77 done, 126 or 127 not started
+          70 no attempt left, 71 system error, 75 lock held, 76 lost, 77 done or
+          skipped, 126 or 127 not started
         """
 
     /// The limits of `--max-hold`: from the library's shortest to thirty years.

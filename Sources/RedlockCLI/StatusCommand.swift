@@ -7,9 +7,10 @@ import RedlockIO
 /// `redlock status`: reports who holds locks, and for how long.
 enum StatusCommand {
     static let subcommand = Subcommand(
-        "status", operands: "[RESOURCE...]", summary: "reports who holds locks, and for how long",
+        "status", operands: "[RESOURCE...]", summary: "reports who holds locks, and how the runs of jobs went",
         options: ReadOnlyClient.options + [
             .init("prefix", .bytes("TEXT"), "all locks whose names begin with TEXT, by SCAN"),
+            .init("max-age", .text("TIME"), "exit with 0 if the job has succeeded within TIME, else 1"),
             .init("watch", "repeat, and print changes"),
             .init("interval", .text("TIME"), "time between two reports with --watch (1s)"),
             .init("json", "print a JSON object for each resource"),
@@ -18,7 +19,7 @@ enum StatusCommand {
             It changes nothing, and needs permission to read the keys.
             exit: 0 held, 1 free, 2 split or reserved, 64 wrong arguments, 69 too few
               nodes answer, or a truncated list has no lock; of several, the highest code
-            example: redlock status --node redis://a nightly-report
+            example: redlock status --max-age 26h nightly-report || alert
             """,
         run: { try await run($0) })
 
@@ -46,13 +47,19 @@ enum StatusCommand {
         let named = arguments.operands.map { Resource(bytes: $0) }
         guard prefix != nil || !named.isEmpty else { throw UsageError("name a resource, or give --prefix TEXT") }
         guard prefix == nil || named.isEmpty else { throw UsageError("give either resources or --prefix") }
+        let maximumAge = try arguments.time("max-age")
+        guard maximumAge == nil || prefix == nil && !arguments.has("watch") else {
+            throw UsageError("--max-age needs the names of jobs, and does not go with --prefix or --watch")
+        }
         return try await ReadOnlyClient.using(arguments) { readOnlyClient in
             func look() async throws -> View {
-                guard let prefix else { return View(statuses: try await withLatestRuns(named, readOnlyClient.redlock)) }
+                guard let prefix else { return try await view(of: named, by: readOnlyClient.redlock) }
                 return try await search(prefix, readOnlyClient)
             }
             guard arguments.has("watch") else {
-                return print(try await look(), asJSON: asJSON)
+                let view = try await look()
+                let code = print(view, asJSON: asJSON)
+                return maximumAge.map { checkSuccesses(in: view, within: $0) } ?? code
             }
             try await watch(readOnlyClient.redlock, every: interval ?? .seconds(1), asJSON: asJSON, look)
             return 0
@@ -62,14 +69,32 @@ enum StatusCommand {
     /// The result of one probe.
     private struct View {
         var statuses: [LockStatus]
+        /// For the names whose record was read. The value is nil for a name that never ran as a job.
+        var jobs: [Resource: JobStatus?] = [:]
         /// Lines about what could not be searched or shown.
         var remarks: [String] = []
         /// False if too few nodes were searched, or if the list is cut and shows no held lock.
         var isCertain = true
 
         var text: String {
-            !statuses.isEmpty
-                ? statuses.text : isCertain ? "no key has this prefix" : "it is not known which locks have this prefix"
+            guard !statuses.isEmpty else {
+                return isCertain ? "no key has this prefix" : "it is not known which locks have this prefix"
+            }
+            return (statuses.compactMap(runs) + [statuses.text]).joined(separator: "\n\n")
+        }
+
+        /// That a name never ran is worth a line only if its lock says nothing either.
+        private func runs(of status: LockStatus) -> String? {
+            guard let job = jobs[status.resource], job != nil || status.state == .free && statuses.count == 1 else {
+                return nil
+            }
+            return job.lines.map { "'\(status.resource)' \($0)" }.joined(separator: "\n")
+        }
+
+        func json(_ status: LockStatus) -> String {
+            var object = status.json
+            if let job = jobs[status.resource] { object.add("job", job.json) }
+            return object.text
         }
     }
 
@@ -80,7 +105,7 @@ enum StatusCommand {
         let statuses = try await readOnlyClient.redlock.statuses(of: found.names.map { Resource(bytes: $0) })
         // A lock may have ended since it was found.
         var view = View(
-            statuses: statuses.filter { $0.state != .free && !$0.isFencingNumber && !$0.isNoteOfJob },
+            statuses: statuses.filter { $0.state != .free && !$0.isFencingNumber },
             remarks: found.failures,
             isCertain: readOnlyClient.findsAll(on: found.searched))
         if !view.isCertain { view.remarks.append("too few nodes could be searched, so locks may be missing") }
@@ -91,18 +116,27 @@ enum StatusCommand {
         return view
     }
 
-    /// The status of each name, or of its latest scheduled run if it is the name of a job: that name itself is free even while it runs.
-    private static func withLatestRuns(_ names: [Resource], _ redlock: Redlock) async throws -> [LockStatus] {
-        var statuses = try await redlock.statuses(of: names)
-        for index in names.indices where statuses[index].state == .free {
-            let note = names[index].bytes.prefix { $0 != Command.runSeparator } + [Command.runSeparator]
-            guard let run = try? await redlock.status(of: Resource(bytes: note)).owner, run.isForeign,
-                (note + run.id.utf8).starts(with: names[index].bytes + [Command.runSeparator]),
-                let status = try? await redlock.status(of: Resource(bytes: note + run.id.utf8))
-            else { continue }
-            if status.state != .free { statuses[index] = status }
+    private static func view(of names: [Resource], by redlock: Redlock) async throws -> View {
+        var view = View(statuses: try await redlock.statuses(of: names))
+        for status in view.statuses where status.state != .unclear {
+            do { view.jobs[status.resource] = .some(try await redlock.jobStatus(of: status.resource)) } catch {
+                view.remarks.append(error.description)
+            }
         }
-        return statuses
+        return view
+    }
+
+    /// Returns the exit code for `--max-age`, and prints a line for each job without a recent success.
+    private static func checkSuccesses(in view: View, within age: Duration) -> Int32 {
+        var code: Int32 = 0
+        for name in view.statuses.map(\.resource) {
+            guard let job = view.jobs[name] else { return ExitCode.unavailable }
+            // A success that is dated far in the future comes from a wrong clock, and must not silence the alert.
+            if let success = job?.lastSuccess, (.zero - age...age).contains(success.age) { continue }
+            Console.complain("redlock status: '\(name)' has not succeeded in the last \(age.argument)")
+            code = ExitCode.warnings
+        }
+        return code
     }
 
     @MainThread
@@ -120,9 +154,9 @@ enum StatusCommand {
                 held += try await readOnlyClient.redlock.statuses(
                     of: Array(names[start...].prefix(Redlock.resourcesPerStatus))
                 )
-                .filter { $0.state == .held && $0.kind != .done && $0.owner?.isForeign == false }
+                .filter { $0.state == .held && $0.owner?.isForeign == false }
             }
-            for status in held { Console.say(arguments.has("json") ? status.json : status.description) }
+            for status in held { Console.say(arguments.has("json") ? status.json.text : status.description) }
             for failure in found.failures { Console.complain("redlock list: \(failure)") }
             guard found.isCut || !readOnlyClient.findsAll(on: found.searched) else { return 0 }
             Console.complain(
@@ -132,7 +166,7 @@ enum StatusCommand {
     }
 
     private static func print(_ view: View, asJSON: Bool) -> Int32 {
-        for line in asJSON ? view.statuses.map(\.json) : [view.text] { Console.say(line) }
+        for line in asJSON ? view.statuses.map(view.json) : [view.text] { Console.say(line) }
         for line in view.remarks { Console.complain("redlock status: \(line)") }
         return view.isCertain ? view.statuses.map(\.exitCode).max() ?? ExitCode.free : ExitCode.unavailable
     }
@@ -157,7 +191,7 @@ enum StatusCommand {
                     of: last.statuses.map(\.resource).filter { !present.contains($0) })
                 let known = Set(last.statuses.map(\.change))
                 for status in view.statuses + gone where asJSON || !known.contains(status.change) {
-                    Console.say(asJSON ? status.json : "\(Timestamp.now) \(status)")
+                    Console.say(asJSON ? view.json(status) : "\(Timestamp.now) \(status)")
                 }
                 for line in view.remarks where !last.remarks.contains(line) {
                     Console.complain("redlock status: \(line)")
@@ -184,9 +218,6 @@ extension LockStatus {
         resource.description.hasSuffix(Command.counterSuffix)
             && owner.map { $0.isForeign && Int64($0.id) != nil } == true
     }
-
-    /// Whether the key only names the latest scheduled run of a job.
-    fileprivate var isNoteOfJob: Bool { resource.bytes.last == Command.runSeparator && owner?.isForeign == true }
 
     /// What `--watch` compares: everything but the time.
     fileprivate var change: String {

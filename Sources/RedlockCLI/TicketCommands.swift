@@ -7,13 +7,15 @@ import RedlockPlatform
 enum TicketCommands {
     static let acquire = Subcommand(
         "acquire", operands: "RESOURCE", summary: "acquires a lock for later steps, and prints its ticket",
-        options: [Option("fencing", "get a fencing token: `cut -d. -f4` of the ticket")]
-            + options(["ttl", "wait", "nonblock", "conflict-exit-code"]),
+        options: [
+            Option("fencing", "get a fencing token: `cut -d. -f4` of the ticket"),
+            Option("ttl", .text("TIME"), "how long the lock lasts (1h)").orVariable("REDLOCK_TTL"),
+        ] + options(["wait", "nonblock", "conflict-exit-code"]),
         notes: """
             Nobody extends the lock. If the script dies, it lasts for the rest of its ttl;
             if a step takes longer than the ttl, another client gets it. Prefer `run`.
             exit: as `redlock run`; 74 if the ticket cannot be written. example:
-              ticket=$(redlock acquire --ttl 30m deploy) && ./deploy &&
+              ticket=$(redlock acquire deploy) && ./deploy &&
                 redlock release "$ticket"
             """,
         run: { try await acquire($0) })
@@ -32,10 +34,13 @@ enum TicketCommands {
         "release", operands: "TICKET", summary: "releases a lock by its ticket", options: options([]),
         notes: """
             \(ticketNote)
-            exit: 0 released, or over before; 64 wrong arguments, 69 too few nodes answer
+            exit: 0 released, 64 wrong arguments, 69 too few nodes answer, 76 the lock was
+              over: another client may have had it
             """,
         run: { try await release($0) })
 
+    /// Nothing renews a ticket, so its TTL has to cover a whole step of a deploy.
+    private static let defaultTTL = Duration.seconds(3_600)
     private static let ticketNote = "TICKET is what `redlock acquire` printed, or - to read it from standard input."
 
     /// Options of `redlock run`, with these besides those that all clients have.
@@ -53,7 +58,7 @@ enum TicketCommands {
         }
         var configuration = try ClientOptions.configuration(arguments)
         configuration.fencing = arguments.has("fencing")
-        let ttl = try ClientOptions.ttl(arguments)
+        let ttl = try arguments.time("ttl", Redlock.Configuration.ttlLimits) ?? defaultTTL
         let wait = try ClientOptions.wait(arguments, ttl: ttl)
         let conflict = Int32(
             try arguments.number("conflict-exit-code", 0...255, otherwise: Int(ExitCode.heldByAnother)))
@@ -73,8 +78,11 @@ enum TicketCommands {
     @MainThread
     private static func release(_ arguments: Arguments) async throws -> Int32 {
         try await withTicket(arguments) { redlock, ticket in
-            guard try await redlock.release(ticket) == 0 else { return }
-            Console.complain("redlock: the lease of this ticket was over already: it was released, or has expired")
+            if try await redlock.release(ticket) { return }
+            throw RedlockError(
+                .lost,
+                "the lease of this ticket was over already: it has expired, or was released, or the nodes have lost it",
+                resource: ticket.resource)
         }
     }
 

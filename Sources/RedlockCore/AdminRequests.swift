@@ -1,6 +1,8 @@
-/// Commands of people to all nodes, and not of lock requests: who holds a lock, and changes of keys by their owner IDs.
+/// Commands to all nodes that belong to no lock request: who holds a lock, changes of keys by their owner IDs, and values.
 package struct AdminRequest: Sendable {
-    fileprivate let commands: [Command]
+    package let commands: [Command]
+    /// Whether it is answered as soon as a quorum has carried out all commands, so that a slow minority does not delay it.
+    package var endsAtQuorum = false
 
     package static func send(_ commands: [Command]) -> AdminRequest { AdminRequest(commands: commands) }
 
@@ -23,24 +25,22 @@ package struct AdminRequest: Sendable {
         package fileprivate(set) var at: Instant
         /// How many answers have neither come nor failed.
         fileprivate var missing: Int
+
+        /// Whether the node has answered all commands, and none with an error.
+        package var isSuccess: Bool { missing == 0 && failure == nil && all.allSatisfy { $0.errorKind == nil } }
     }
 }
 
 /// The admin requests that wait for answers. There are few at a time.
 struct AdminRequests: Sendable {
-    private var open: [(id: AdminRequestID, nodes: [AdminRequest.Answers])] = []
+    private var open: [(id: AdminRequestID, endsAtQuorum: Bool, nodes: [AdminRequest.Answers])] = []
 
     mutating func begin(_ adminRequest: AdminRequest, _ id: AdminRequestID, _ nodes: inout Nodes, _ batch: inout Batch)
     {
         precondition(!open.contains { $0.id == id }, "an admin request has a name of its own")
         precondition(!adminRequest.commands.isEmpty, "an admin request without a question has no end")
-        open.append(
-            (
-                id,
-                Array(
-                    repeating: AdminRequest.Answers(at: batch.now, missing: adminRequest.commands.count),
-                    count: nodes.all.count)
-            ))
+        let unanswered = AdminRequest.Answers(at: batch.now, missing: adminRequest.commands.count)
+        open.append((id, adminRequest.endsAtQuorum, Array(repeating: unanswered, count: nodes.all.count)))
         var failures: [(node: Int, failure: Vote.Failure)] = []
         for command in adminRequest.commands {
             let (asked, failed) = nodes.broadcast(command, to: nodes.all, purpose: .adminRequest(id), &batch)
@@ -60,7 +60,9 @@ struct AdminRequests: Sendable {
         } else if case .failed(let failure) = vote, open[index].nodes[node].failure == nil {
             open[index].nodes[node].failure = failure
         }
-        if open[index].nodes.allSatisfy({ $0.missing == 0 }) {
+        let nodes = open[index].nodes
+        let hasQuorum = batch.policy.quorum.isMet(by: NodeSet(first: nodes.count).filter { nodes[$0].isSuccess })
+        if open[index].endsAtQuorum && hasQuorum || nodes.allSatisfy({ $0.missing == 0 }) {
             batch.answer(.adminAnswered(id, open.remove(at: index).nodes))
         }
     }

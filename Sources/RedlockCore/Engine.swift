@@ -112,8 +112,6 @@ extension Engine {
         case .drop(let lock): requests.change(lock) { $0.drop(&nodes, &batch) }
         case .beginWork(let lock): requests.change(lock) { $0.hold.hasWorked = true }
         case .release(let lock): requests.release(lock, &nodes, &batch)
-        case .finish(let lock, let end, let time):
-            requests.release(lock, remembered: end.isDone ? time : nil, &nodes, &batch)
         case .cancel(let lock): requests.cancel(lock, &nodes, &batch)
         case .adminRequest(let id, let request): adminRequests.begin(request, id, &nodes, &batch)
         case .connected(let node, let connection, let handshake):
@@ -221,7 +219,7 @@ extension Engine {
             batch.answer(.detached(lock, false))
         case .adminRequest(let id, _):
             batch.answer(.adminAnswered(id, AdminRequests.answersAfterShutdown(nodes: nodes.all.count, at: batch.now)))
-        case .start, .drop, .release, .beginWork, .finish, .cancel, .connected, .complained, .disconnected, .answers,
+        case .start, .drop, .release, .beginWork, .cancel, .connected, .complained, .disconnected, .answers,
             .pushed,
             .timer, .shutdown, .votesEnded:
             break
@@ -232,6 +230,8 @@ extension Engine {
 // MARK: - What shells may read
 
 extension Engine {
+    package var quorum: Quorum { policy.quorum }
+
     /// The owner ID of the request's current attempt; nil if the request is over or has not begun.
     package func ownerID(of lock: LockID) -> OwnerID? {
         requests.locks.index(of: lock).flatMap {

@@ -16,8 +16,6 @@ package enum Input: Sendable {
     case release(LockID)
     /// The holder begins its work. Only then does a minimum hold apply.
     case beginWork(LockID)
-    /// The holder releases after work that is to be done once. If it is done, the nodes remember that for this time.
-    case finish(LockID, WorkEnd, remembered: Nanoseconds)
     /// The caller of acquire stops waiting. No effect once it has its answer.
     case cancel(LockID)
     /// Ask all nodes something that no lock request needs.
@@ -91,11 +89,10 @@ package enum CallerAnswer: Sendable {
     case lost(LockID, Loss)
     /// The release has found that a quorum lacks the key, although the lease was valid. ``released(_:)`` follows.
     case foundGone(LockID, Loss)
-    /// Somebody has asked for a hand-over, so the holder is to end its work and release. The lease stays held.
+    /// There is a hand-over or a shutdown, so the holder is to end its work and release. The lease stays held.
     case stepsDown(LockID)
-    /// These nodes are known to have the completion record, or the rest of the minimum hold. ``released(_:)`` follows. If it comes without
-    /// this answer, the release was to leave nothing.
-    case remembered(LockID, by: NodeSet, isQuorum: Bool)
+    /// No quorum is known to have the rest of the minimum hold. ``released(_:)`` follows.
+    case minimumHoldNotKept(LockID)
     /// A quorum confirmed the release, or the result of every node is known. The lock's number is free.
     case released(LockID)
     /// Whether the lease is forgotten; if not, it was not held any more.

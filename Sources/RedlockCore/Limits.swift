@@ -30,7 +30,9 @@ package enum Limits {
     package static let reportedHolders = 256
     package static let reportedWaiters = 64
 
-    /// The longest time of a completion record or a minimum hold that is copied from another node: a leap year and a day.
+    /// The longest text of a ``VersionedValue``, in bytes.
+    package static let valueBytes = 8_192
+    /// The longest time of a minimum hold that is copied from another node: a leap year and a day.
     package static let copiedKeyTime = Nanoseconds.seconds(367 * 86_400)
 
     /// Bytes of one resource name, including its prefix.

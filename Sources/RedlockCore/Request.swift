@@ -10,6 +10,8 @@ package struct AcquireRequest: Hashable, Sendable {
     package var autoRenew: Bool
     /// Whether its holder listens for a request to step down.
     package var stepsDown = false
+    /// Whether the lease is certain to be released when its work has stopped. A shutdown then renews it until that release.
+    package var isScoped = false
     /// Whether it ends when too many nodes refuse this client's user, instead of waiting for that to change.
     package var endsIfDenied = false
     /// The most attempts; nil if only the deadline limits them.
@@ -48,15 +50,6 @@ package struct Adoption: Hashable, Sendable {
         self.ownerID = ownerID
         self.fencingToken = fencingToken
     }
-}
-
-/// How the work under a lease ended.
-package enum WorkEnd: Hashable, Sendable {
-    /// By itself, and with success.
-    case succeeded
-    case failed
-    /// It was asked to stop. It may have stopped half-way, even if it reports success.
-    case interrupted
 }
 
 /// A reading of a client's wall clock when it asked for a lock, in microseconds since 1970.
@@ -110,8 +103,6 @@ package struct Refusal: Hashable, Sendable {
         case expired
         case cancelled
         case shutDown
-        /// Another client has done the work that was to be done once.
-        case alreadyDone
         /// The resource has another number of permits than the request says.
         case otherPermits(Int)
     }

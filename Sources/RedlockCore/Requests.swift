@@ -42,10 +42,10 @@ extension Requests {
         locks[index].abandon(.cancelled, ahead: waiting.ahead(of: index), &nodes, &batch)
     }
 
-    mutating func release(_ lock: LockID, remembered: Nanoseconds? = nil, _ nodes: inout Nodes, _ batch: inout Batch) {
+    mutating func release(_ lock: LockID, _ nodes: inout Nodes, _ batch: inout Batch) {
         guard let index = locks.index(of: lock) else { return }
         releasedPermit.note(locks[index].request)
-        locks[index].beginRelease(remembered: remembered, &nodes, &batch)
+        locks[index].beginRelease(&nodes, &batch)
     }
 
     /// Changes one request. Returns false if it is not being served.
@@ -76,7 +76,9 @@ extension Requests {
             case .pause(let end) where batch.now < locks[index].request.deadline:
                 locks[index].wait(until: end, at: batch.now)
             case .tryNow, .pause: tryNow(index, &nodes, &batch)
-            case .queued(let count): batch.report(.queued(locks[index].id, behind: count))
+            case .queued(let count):
+                locks[index].prepareOrder(&nodes, &batch)
+                batch.report(.queued(locks[index].id, behind: count))
             case .overdue:
                 locks[index].become(.queued(isOverdue: true))
                 hurryHead(of: index, at: batch.context)
@@ -107,7 +109,7 @@ extension Requests {
         // A plain SET until there is contention, because it costs a node least.
         let isContended =
             locks[index].attempt.number > 0 || locks[index].request.mode != .exclusive
-            || waiting.isListening(for: index)
+            || locks[index].queue != nil || waiting.isListening(for: index)
         if isContended, batch.policy.parameters.hasQueues { locks[index].updateQueueEntry(&nodes, &batch) }
         locks[index].choosePermit(&releasedPermit, at: &batch.context)
         let how: Verb.Acquisition = token.map { .numbered($0) } ?? (isContended ? .contended : .plain)

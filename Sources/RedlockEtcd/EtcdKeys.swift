@@ -11,6 +11,9 @@ enum EtcdKeys {
     /// Its value is `TOKEN LABEL`, as ``StoredValue`` has it. It belongs to a lease.
     static func lock(_ key: [UInt8]) -> [UInt8] { locks + key }
 
+    /// A ``VersionedValue``.
+    static func value(_ key: [UInt8]) -> [UInt8] { (prefix + "value/").utf8 + key }
+
     /// The lower bound for the number of a resource that has none, written as a number.
     static let lowWaterMark = [UInt8]((prefix + "low-water-mark").utf8)
     static let numbers = [UInt8]((prefix + "number/").utf8)

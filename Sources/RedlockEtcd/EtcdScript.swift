@@ -54,7 +54,10 @@ extension EtcdScript {
         case (.ask(.clock), let refusal?): self.init([], request: identity) { _ in refusal }
         case (_, let refusal?): self.init(answering: refusal)
         case (.verb(let verb), nil): self.init(verb, of: command, label)
-        case (.ask(.key), nil): self.init(reading: command.key)
+        case (.ask(.key), nil): self.init(reading: command.key, at: EtcdKeys.lock(command.key))
+        case (.ask(.value), nil): self.init(reading: command.key, at: EtcdKeys.value(command.key))
+        case (.write(let value, let milliseconds), nil):
+            self.init(writing: value, to: command.key, seconds: milliseconds.map(Self.seconds))
         case (.ask(.identity), nil):
             self.init(request: identity) { result, date in
                 let id = result["header"]?.identifier("cluster_id") ?? ""
@@ -67,7 +70,7 @@ extension EtcdScript {
                 ?? EtcdRequest.isMissing(storeKey)
             let request = EtcdRequest.transaction(if: [isExpected], [EtcdRequest.put(storeKey, [UInt8](text.utf8))])
             self.init(request: { _ in request }) { result, _ in .answer(result.succeeded ? .granted : .refused()) }
-        case (.ask(.clock), nil), (.requestHandOver, nil), (.note, nil):
+        case (.ask(.clock), nil), (.requestHandOver, nil):
             preconditionFailure("etcd has no wall clock and no channels")
         }
     }
@@ -100,8 +103,8 @@ extension EtcdScript {
             } answer: {
                 $0.succeeded ? .released : .missing
             }
-        case .release(let keptKey):
-            self.init(key, seconds: Self.seconds(keptKey.milliseconds)) { context in
+        case .release(.lock(let milliseconds)):
+            self.init(key, seconds: Self.seconds(milliseconds)) { context in
                 EtcdRequest.transaction(
                     if: Self.isHeld(storeKey, by: ownerID), [EtcdRequest.put(storeKey, nil, lease: context.lease)],
                     else: [EtcdRequest.range(storeKey)])
@@ -260,11 +263,23 @@ extension EtcdScript {
     }
 }
 
-// MARK: - Reading
+// MARK: - Writing and reading
 
 extension EtcdScript {
-    private init(reading key: [UInt8]) {
-        let ranges = [EtcdRequest.range(EtcdKeys.lock(key)), EtcdRequest.range(EtcdKeys.number(key))]
+    private init(writing value: VersionedValue, to key: [UInt8], seconds: Int64?) {
+        let storeKey = EtcdKeys.value(key)
+        // A stored value with the same version has these digits and more, so it is greater too.
+        let isUpToDate = EtcdRequest.value(of: storeKey, is: .greater, [UInt8](value.paddedVersion.utf8))
+        self.init(key, seconds: seconds) { context in
+            let put = EtcdRequest.put(storeKey, [UInt8](value.stored.utf8), lease: context.lease)
+            return EtcdRequest.transaction(if: [isUpToDate], [], else: [put])
+        } answer: { _ in
+            .granted
+        }
+    }
+
+    private init(reading key: [UInt8], at storeKey: [UInt8]) {
+        let ranges = [EtcdRequest.range(storeKey), EtcdRequest.range(EtcdKeys.number(key))]
         // With its key, it does not overtake a command before it that takes two transactions.
         self.init(key: key, request: { _ in EtcdRequest.transaction(ranges) }) { result, _ in
             let responses = result.responses

@@ -34,6 +34,7 @@ package final class ManualTime: Sendable {
         /// How far the wall clock is ahead, in microseconds.
         var wallLead: Int64 = 1_700_000_000_000_000
         var sleepers: [ObjectIdentifier: Sleeper] = [:]
+        var tasks: [PacedTask] = []
     }
 
     private let state = Locked(State())
@@ -52,11 +53,31 @@ package final class ManualTime: Sendable {
             // A task may resume before the loop iteration that resumed it has set the next deadline. Wait for the end of that
             // loop iteration.
             for loop in loops { await loop.finishIteration() }
+            await waitForTasks()
             let due = takeDue(until: target)
             for loop in due.loops { await loop.fireTimer() }
-            if due.isLast { return }
+            if due.isLast { return await waitForTasks() }
         }
     }
+
+    /// Returns when no ``PacedTask`` runs, and no loop has work that would resume one.
+    private func waitForTasks() async {
+        // A body may advance the clock itself.
+        while case let tasks = state.withLock({ $0.tasks }).filter({ $0 !== PacedTask.current }), !tasks.isEmpty {
+            let start = ContinuousClock.now
+            guard !tasks.contains(where: { $0.holdsClock(since: start) }) else {
+                try? await Task.sleep(for: .microseconds(100))
+                continue
+            }
+            // Twice, because a release in one loop notifies a waiter in another.
+            for loop in loops + loops { await loop.finishIteration() }
+            if !tasks.contains(where: { $0.holdsClock(since: start) }) { return }
+        }
+    }
+
+    func add(_ task: PacedTask) { state.withLock { $0.tasks.append(task) } }
+
+    func remove(_ task: PacedTask) { state.withLock { $0.tasks.removeAll { $0 === task } } }
 
     private var loops: [EventLoop] { state.withLock { $0.sleepers.values.map(\.loop) } }
 

@@ -40,7 +40,10 @@ extension StoredKeys {
         case .repair(let milliseconds):
             return isForeign ? (.refused(), .nothing) : prolong(entry(milliseconds), resources)
         case .release(.nothing): return release(command, resources, wall)
-        case .release(let keptKey): return leave(keptKey, entry(keptKey.milliseconds), resources[0])
+        case .release(.lock(let milliseconds)):
+            if isGone || isForeign { return (isGone ? .missing : .refused(), .nothing) }
+            set(entry(milliseconds), resources)
+            return (.granted, .left)
         case nil: preconditionFailure("\(command.operation) changes no lock")
         }
     }
@@ -60,33 +63,6 @@ extension StoredKeys {
         return deleted.map { (.released, .deleted($0)) } ?? (.missing, .nothing)
     }
 
-    private mutating func leave(_ keptKey: KeptKey, _ entry: Entry, _ resource: Int) -> (answer: Answer, effect: Effect)
-    {
-        let current = held(resource)
-        guard keptKey != .completionRecord(milliseconds: 0) else {
-            guard current?.form == .completionRecord, current?.ownerID == entry.ownerID else {
-                return (.missing, .nothing)
-            }
-            forget(resource)
-            return (.granted, .left)
-        }
-        if let current {
-            guard current.ownerID == entry.ownerID else {
-                return (.refused(), .nothing)
-            }
-            if current.form == .completionRecord {
-                return (keptKey.isCompletionRecord ? .granted : .refused(), .nothing)
-            }
-        } else if !keptKey.isCompletionRecord {
-            return (.missing, .nothing)
-        }
-        if keptKey.isCompletionRecord, let error = memoryError { return (.error(error), .nothing) }
-        set(entry, [resource])
-        keys[resource]!.form = keptKey.isCompletionRecord ? .completionRecord : .lock
-        if keptKey.isCompletionRecord { published.append((resource, .free)) }
-        return (.granted, .left)
-    }
-
     private mutating func acquire(
         _ command: Command, _ entry: Entry, _ resources: [Int], number: Int64?, _ wall: Int64
     ) -> (answer: Answer, effect: Effect) {
@@ -102,22 +78,16 @@ extension StoredKeys {
 
     /// Why an acquire is refused; nil if it is granted. A request that is refused joins the queue of each name.
     private mutating func refusal(of command: Command, _ resources: [Int], _ wall: Int64) -> Answer? {
-        let taken = resources.firstIndex { held($0) != nil }
-        if resources.count == 1, let completionRecord = held(resources[0]), completionRecord.form == .completionRecord {
-            return .refused(.done, milliseconds: completionRecord.expiresAt - wall)
-        }
+        let awaited = command.entry?.awaitedName.flatMap { held(resources[Int($0)]) == nil ? nil : Int($0) }
+        let taken = awaited ?? resources.firstIndex { held($0) != nil }
         guard
             let name = taken
                 ?? resources.firstIndex(where: { entry(at: 0, of: $0, before: command.order, wall) != nil })
         else { return nil }
-        let blocksWaiter = resources.contains { resource in
-            let isOpen = if case .sharedHolders = held(resource)?.form { true } else { held(resource) == nil }
-            return isOpen && queues[resource].entries.contains { $0.waiter.order > command.order }
-        }
-        let obstacle: Obstacle =
-            taken == nil ? .waiter : resources.count == 1 ? .holder : .name(UInt8(name), blocksWaiter: blocksWaiter)
+        let obstacle: Obstacle = taken == nil ? .waiter : resources.count == 1 ? .holder : .name(UInt8(name))
         for resource in resources {
-            join(command, resource, wall)
+            let waitsHere = awaited == nil || resource == resources[name]
+            if waitsHere { join(command, resource, wall) } else { leave(command, resource) }
             serveHead(after: command, resource, mayShare: false, wall)
         }
         let key = keys[resources[name]]

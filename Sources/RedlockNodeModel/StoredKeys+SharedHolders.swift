@@ -7,7 +7,6 @@ extension StoredKeys {
     func value(of entry: Entry) -> String {
         switch entry.form {
         case .lock: entry.ownerID.description
-        case .completionRecord: Command.completionRecordPrefix + entry.ownerID.reversed.description
         case .reserved(let order): "\(StoredValue.reservedPrefix)\(order)"
         case .sharedHolders(let want): want.permits.map { "\(StoredValue.permitsPrefix)\($0)" } ?? StoredValue.readers
         }

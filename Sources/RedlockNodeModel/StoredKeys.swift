@@ -28,8 +28,6 @@ package struct StoredKeys: Sendable {
     package enum Form: Hashable, Sendable {
         /// An owner ID.
         case lock
-        /// A completion record that the owner ID's client has done the work.
-        case completionRecord
         /// Shared holders for holders that share the resource. The owner ID is nobody's.
         case sharedHolders(Want)
         /// The key is kept for the head of the wait queue. The owner ID is nobody's.
@@ -71,7 +69,7 @@ package struct StoredKeys: Sendable {
         case deleted(Entry)
         /// A release deleted the entry of a holder.
         case freed
-        /// A release left the lock or a completion record in the key.
+        /// A release left the lock in the key.
         case left
         /// A number was raised while this key existed.
         case numbered(owner: Entry?)
@@ -102,6 +100,7 @@ package struct StoredKeys: Sendable {
     package internal(set) var lowWaterMark: Int64 = 0
     /// The text of the ``NodeRecord``.
     package var record: String?
+    package var values = StoredValues()
     var scripts: Set<Script> = []
     /// Whether commands are scripts that the server must be sent once. Only Redis has them.
     package var hasScripts = true
@@ -204,6 +203,7 @@ extension StoredKeys {
         for resource in keys.indices { forgetWithNumber(resource) }
         lowWaterMark = 0
         record = nil
+        values = StoredValues()
     }
 
     package mutating func forgetQueues() { queues = queues.map { _ in Queue() } }
@@ -272,6 +272,15 @@ extension StoredKeys {
             record = text
             return (.granted, .nothing)
         }
+        if command.operation == .ask(.value) {
+            return (.key(values.read(command.key, at: Self.wall(reading))), .nothing)
+        }
+        if case .write(let value, let milliseconds) = command.operation {
+            guard values.accepts(value, under: command.key, at: Self.wall(reading)) else { return (.granted, .nothing) }
+            if let error = isReplica ? Self.readOnly : memoryError { return (.error(error), .nothing) }
+            values.write(value, under: command.key, for: milliseconds, at: Self.wall(reading))
+            return (.granted, .nothing)
+        }
         if command.verb != nil, !command.mode.hasSharedHolders {
             return execute(command, on: [resource], origin: origin, at: reading)
         }
@@ -280,12 +289,11 @@ extension StoredKeys {
         case .verb:
             guard knows(command) else { return (Self.unknownScript, .nothing) }
             return executeOnSharedHolders(command, origin, resource, Self.wall(reading))
-        case .note: return (.granted, .nothing)
         case .requestHandOver:
             published.append((resource, .stepDown(command.ownerID)))
             return (.granted, .nothing)
         case .ask(.key): return (.key(report(resource, Self.wall(reading), subscribers)), .nothing)
-        case .ask, .replaceRecord: preconditionFailure("the keys do not know their server")
+        case .ask, .write, .replaceRecord: preconditionFailure("the keys do not know their server")
         }
     }
 
@@ -390,11 +398,5 @@ extension Answer {
     package static func error(_ text: String) -> Answer {
         let kinds: [Substring: NodeError.Kind] = ["NOPERM": .denied, "READONLY": .replica, "NOSCRIPT": .unknownScript]
         return .failed(kinds[text.prefix { $0 != " " }] ?? .other, text)
-    }
-}
-
-extension StoredKeys {
-    package mutating func moveCounter(from source: Int, to target: Int) {
-        (numbers[target], numbers[source]) = (numbers[source], 0)
     }
 }

@@ -33,9 +33,8 @@ extension Answer {
         case "low": return integer(1).map { .tooLow($0) }
         case "permits": return integer(1).map { .refused(.otherPermits(Int($0))) }
         case "held": obstacle = .holder
-        case "done": obstacle = .done
         case "waiter": obstacle = .waiter
-        case "name": obstacle = .name(UInt8(clamping: integer(4) ?? 0), blocksWaiter: integer(5) == 1)
+        case "name": obstacle = .name(UInt8(clamping: integer(4) ?? 0))
         case "permit": obstacle = .permitTaken(free: (text(4) ?? "").utf8.map { $0 == UInt8(ascii: "1") })
         default: return nil
         }
@@ -50,6 +49,7 @@ extension Answer {
         switch question {
         case .clock: self = Self.clock(of: replies[0])
         case .key: self = Self.key(of: replies)
+        case .value: self = Self.key(of: replies + [.null, .null, .null])
         case .identity:
             do { self = .identity(try NodeFactsReader.handshake(replies)) } catch {
                 self = .failed(.other, error.reason)
@@ -120,6 +120,7 @@ extension Question {
         case .clock: 1
         case .identity: NodeFactsReader.probeReplies
         case .key: 5
+        case .value: 2
         }
     }
 }

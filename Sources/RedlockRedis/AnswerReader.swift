@@ -79,7 +79,7 @@ struct AnswerReader {
         case .verb(let verb):
             add(Answer(reply, to: verb), to: &answers)
         case nil: try recordCheck?.compare(reply, passingTo: &answers)
-        case .note: add(reply == .ok ? .granted : .failed(NodeError(reply)), to: &answers)
+        case .write: add(reply == .ok ? .granted : .failed(NodeError(reply)), to: &answers)
         case .requestHandOver:
             let answer: Answer = if case .integer(0...) = reply { .granted } else { .failed(NodeError(reply)) }
             add(answer, to: &answers)

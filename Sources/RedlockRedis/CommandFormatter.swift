@@ -28,8 +28,9 @@ package struct CommandFormatter {
         case .replaceRecord(let text, let old):
             return format(
                 ["EVAL", Script.replaceRecord.source, "1"].words + [keys.record] + [text, old].compactMap { $0 }.words)
-        case .note(let text, let milliseconds):
-            return format(["SET"].words + [command.key] + [text, "PX", String(milliseconds)].words)
+        case .write(let value, let milliseconds):
+            let arguments = [String(value.version), value.stored, milliseconds.map(String.init)].compactMap { $0 }
+            return format(["EVAL", Script.write.source, "1"].words + [command.key] + arguments.words)
         case .requestHandOver:
             return format(
                 ["PUBLISH"].words + [Channel.name(of: command.key), Channel.Message.stepDown(command.ownerID).payload])
@@ -39,7 +40,7 @@ package struct CommandFormatter {
     private mutating func addExclusive(_ verb: Verb, of command: Command) {
         let names = command.names
         var queues: [[UInt8]] { names.map(Command.SideKey.queue.beside) }
-        var counters: [[UInt8]] { command.counterNames.map(Command.counterKey) + [keys.lowWaterMark] }
+        var counters: [[UInt8]] { names.map(Command.counterKey) + [keys.lowWaterMark] }
         switch verb {
         case .acquire(let milliseconds, .plain):
             add("SET")
@@ -49,14 +50,15 @@ package struct CommandFormatter {
         case .acquire(let milliseconds, let take):
             add(Script.acquire, keys: names + queues + (take.number == nil ? [] : counters), for: command)
             addRequest(command)
-            add([milliseconds, take.number].compactMap { $0.map(String.init) })
+            let awaited = command.entry?.awaitedName.map { Int64($0) + 1 } ?? 0
+            add([milliseconds, awaited, take.number].compactMap { $0.map(String.init) })
         case .release(.nothing):
             add(Script.release, keys: names + queues, for: command)
             addRequest(command)
-        case .release(let keptKey):
+        case .release(.lock(let milliseconds)):
             add(Script.leave, keys: names, for: command)
             add(command.ownerID)
-            add([String(keptKey.milliseconds)] + (keptKey.isCompletionRecord ? ["done"] : []))
+            add(String(milliseconds))
         case .extend(let milliseconds):
             add(Script.extend, keys: names, for: command)
             add(command.ownerID)
@@ -120,6 +122,7 @@ package struct CommandFormatter {
             case .clock: [["TIME"].words]
             case .identity: NodeFactsReader.probe(recordKey: keys.record)
             case .key: Self.questions(about: command.key)
+            case .value: [["GET"].words + [command.key], ["PTTL"].words + [command.key]]
             }
         return commands.map { format($0) }
     }

@@ -17,6 +17,8 @@ struct SQLScript: Sendable {
 
     /// How long a key that another client is taking is said to be held, in milliseconds: the client that waits is to ask again soon.
     private static let undecidedTime: Int64 = 5
+    /// The lifetime of a row without an expiry, in milliseconds: 200 years.
+    private static let endlessTime: Int64 = 200 * 365 * 86_400_000
 }
 
 extension SQLScript {
@@ -31,7 +33,12 @@ extension SQLScript {
             self.init(verb, of: command, label)
             newKey = command.setsKey ? command.key : nil
             isRelease = command.isRelease
-        case .requestHandOver, .note: preconditionFailure("the store refuses it")
+        case .requestHandOver: preconditionFailure("the store refuses it")
+        case .write(let value, let milliseconds):
+            let write = SQLStatement.write(key: command.key, value, milliseconds: milliseconds ?? Self.endlessTime)
+            self.init(command.key, [write]) { _ in .granted }
+            newKey = command.key
+        case .ask(.value): self = .holder(of: command.key)
         case .ask(.clock): self.init(statements: [.clock]) { .clock(microseconds: $0[0][0]) }
         case .replaceRecord(let text, let old):
             self.init(statements: [.replaceRecord(text, insteadOf: old ?? "")]) {
@@ -70,8 +77,8 @@ extension SQLScript {
             // While another process with the same ticket commits an extension, the key may look expired.
             let last: [SQLStatement] = command.isForeign ? [.clear(key: key, ownerID: ownerID)] : []
             self.init(key, [.free(key: key, ownerID: ownerID)] + last) { $0[0].changed > 0 ? .released : .missing }
-        case .release(let keptKey):
-            self.init(key, [.shorten(key: key, ownerID: ownerID, milliseconds: keptKey.milliseconds), state]) {
+        case .release(.lock(let milliseconds)):
+            self.init(key, [.shorten(key: key, ownerID: ownerID, milliseconds: milliseconds), state]) {
                 $0[0].changed > 0 ? .granted : KeyState($0[1]) == nil ? .missing : .refused()
             }
         }
@@ -136,7 +143,8 @@ extension SQLScript {
 
     private static func report(_ holder: SQLResult) -> KeyReport {
         guard case let value?? = holder.row.first, let time = holder[1] else { return KeyReport() }
-        return KeyReport(stored: value.utf8, remaining: Nanoseconds(clampingMilliseconds: time))
+        let isEndless = time > endlessTime / 2
+        return KeyReport(stored: value.utf8, remaining: isEndless ? .forever : Nanoseconds(clampingMilliseconds: time))
     }
 
     private init(_ key: [UInt8], _ statements: [SQLStatement], answer: @escaping @Sendable ([SQLResult]) -> Answer) {

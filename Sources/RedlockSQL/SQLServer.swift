@@ -5,7 +5,7 @@ internal import RedlockIO
 struct SQLServer {
     /// The table's first line: its key is empty, so it is no resource. Its number is the low-water mark of all fencing tokens, and its
     /// holder is the ``NodeRecord``.
-    static let tableVersion = "redlock table version 1"
+    static let tableVersion = "redlock table version 2"
     /// Without the key, two clients could each insert a row for one lock.
     static let keyMissing = "the table redlock lacks its primary key; ALTER TABLE redlock ADD PRIMARY KEY (resource)"
     static let locked =

@@ -23,6 +23,8 @@ enum SQLStatement: Hashable, Sendable {
     /// Takes and frees different keys, in their order. Reads three columns for each key that it changed: the key in hexadecimal
     /// digits, the owner ID, and a zero. It may also read other keys, with their own owner IDs.
     case together([SQLChange])
+    /// Stores a value, unless the key has that version or a higher one. Version and text take the columns of owner ID and label.
+    case write(key: [UInt8], VersionedValue, milliseconds: Int64)
     /// Reads who holds a key, as ``StoredValue`` has it, and for how many more milliseconds. No row if the key is free.
     case holder(key: [UInt8])
     /// Reads the fencing token of a key. No row if it has none.

@@ -271,7 +271,6 @@ extension InMemoryNodes.State {
         let label = labels[nodes[node].client(of: key)]
         switch report.value {
         case .lock(let ownerID, _): report.value = .lock(ownerID, label: label)
-        case .done(let ownerID, _): report.value = .done(ownerID, label: label)
         case .sharedHolders(let want, var sharedHolders) where !sharedHolders.isEmpty:
             sharedHolders[sharedHolders.count - 1].label = label
             report.value = .sharedHolders(want, sharedHolders)

@@ -429,18 +429,9 @@ extension InMemoryNodes.Node {
             let resource = resource(of: key)
             let counts = !subscribers.isEmpty && command.verb == nil
             let listening = counts ? listening(to: command.key) : 0
-            // The scheduled runs of a job share its fencing counter.
-            let job =
-                command.mode == .once && command.counterNames != command.names
-                ? ResourceKey(bytes: command.counterNames[0]) : nil
-            if let job { stored.moveCounter(from: self.resource(of: job), to: resource) }
             let answer = stored.execute(command, on: resource, origin: origin, subscribers: listening, at: reading)
                 .answer
             if !subscribers.isEmpty { for (_, message) in stored.published { publish(message, command.key) } }
-            if let job, case let counter = self.resource(of: job) {
-                stored.moveCounter(from: resource, to: counter)
-                tidy(counter, job)
-            }
             tidy(resource, key)
             return answer
         }

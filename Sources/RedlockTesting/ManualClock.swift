@@ -19,13 +19,16 @@ public final class ManualClock: Sendable {
     /// Nanoseconds of `time`.
     private let end: Int64
 
-    /// Creates a clock that does not move until it is advanced.
+    /// Creates a clock that does not move until it is advanced. For schedules, it shows Tuesday, 2023-11-14, 22:30 UTC.
     public init() {
         end = time.nanoseconds + Duration.longestInMemory.limitedNanoseconds
     }
 
     /// Moves the clock on, from deadline to deadline: extensions, time-outs, retries and expiries on the way happen at their times.
     /// Returns when all of that is done. Tasks that it resumed may not have run yet.
+    ///
+    /// A call of `runOnSchedule` that has begun gets each of its runs and retries on the way. The clock stands still until the body has ended, but
+    /// for at most one second of real time, so that a body can also wait for the test.
     ///
     /// - Parameter duration: Zero or more. Zero lets everything happen that is due now. The clock stops after 50 years.
     public func advance(by duration: Duration) async {

@@ -14,9 +14,9 @@ struct ConvenienceTests {
         configuration.maximumAttempts = 2
         let redlock = try Redlock(nodes: InMemoryNodes(3), configuration: configuration)
         var wait = redlock.wait(upTo: .seconds(3_000))
-        let first = try await redlock.acquire("r", ttl: .seconds(60), &wait, autoRenew: false)
+        let first = try await redlock.acquire("r", ttl: .seconds(60), &wait, renewal: .off)
         try await redlock.giveUp(first, &wait)
-        let second = try await redlock.acquire("r", ttl: .seconds(60), &wait, autoRenew: false)
+        let second = try await redlock.acquire("r", ttl: .seconds(60), &wait, renewal: .off)
         do throws(RedlockError) {
             try await redlock.giveUp(second, &wait)
             Issue.record("a third attempt is allowed")
@@ -65,7 +65,7 @@ struct ConvenienceTests {
             try await redlock.withLock("a") { note($0) }
             try await redlock.withLockIfAvailable("b") { note($0) }
             try await redlock.withLock("c", .permit(of: 2)) { note($0) }
-            try await redlock.once("d", run: ScheduledRun("1")) { note($0) }
+            try await redlock.once("d", run: ScheduledRun("1")) { note($0.lease) }
             await #expect(throws: CancellationError.self) {
                 try await redlock.lead("e") { term in
                     note(term.lease)
@@ -142,7 +142,7 @@ struct ConvenienceTests {
         try await Redlock.withClient(nodes: nodes) { redlock in
             var tokens: [Int64] = []
             for name in ["1", "2", "2", "3"] {
-                try await redlock.once("job", .fenced, run: ScheduledRun(name)) { tokens.append($0.fencingToken) }
+                try await redlock.once("job", .fenced, run: ScheduledRun(name)) { tokens.append($0.lease.fencingToken) }
             }
             #expect(tokens.count == 3 && tokens[0] < tokens[1] && tokens[1] < tokens[2])
             let error = await #expect(throws: RedlockError.self) {

@@ -76,7 +76,7 @@ struct ProtectionTests {
 
     @Test("a job's own error is not taken for the news that its run is done")
     func innerDone() async throws {
-        let inner = RedlockError(.init(rawValue: "alreadyDone"), "done", resource: "inner")
+        let inner = RedlockError(.heldByAnother, "held", resource: "inner")
         await #expect(throws: inner) { try await redlock.once("job", run: ScheduledRun("1")) { _ in throw inner } }
     }
 

@@ -1,7 +1,7 @@
 import Testing
 
 @testable import Redlock
-@testable import RedlockCore
+@testable import RedlockJobs
 
 @Suite("Dates and due times")
 struct ScheduleTests {
@@ -28,12 +28,5 @@ struct ScheduleTests {
         let (midnight, noon) = (try CronSchedule("0 0 * * *"), try CronSchedule("0 12 * * *"))
         let times = [midnight, noon].map { $0.times(at: 60_000) { _ in 0 } }
         #expect(times == [DueTimes(last: 0, next: 86_400_000), nil])
-    }
-
-    @Test("A job may start early by exactly the skew")
-    func skew() {
-        let times = DueTimes(last: 0, next: 60_000)
-        #expect(times.startsEarly(at: 59_000, skew: 1_000))
-        #expect(!times.startsEarly(at: 58_999, skew: 1_000))
     }
 }

@@ -7,17 +7,12 @@ struct ScheduledRunTests {
     /// Tuesday, 2026-12-01T03:00Z, in seconds.
     private static let three: Int64 = 1_796_094_000
 
-    private func slot(after seconds: Int64, every period: Int, offset: Int = 0, skew: Int? = nil) throws -> ScheduledRun
-    {
-        try ScheduledRun.due(
-            every: .seconds(period), offset: .seconds(offset), clockSkew: skew.map { .seconds($0) },
-            at: (Self.three + seconds) * 1_000)
+    private func slot(after seconds: Int64, every period: Int, offset: Int = 0) throws -> ScheduledRun {
+        try Timetable(.every(.seconds(period), offset: .seconds(offset))).run(startedAt: (Self.three + seconds) * 1_000)
     }
 
-    private func slot(_ schedule: String, after seconds: Int64 = 0, in zone: (Int64) -> Int64 = { _ in 0 }) throws
-        -> ScheduledRun
-    {
-        try ScheduledRun.due(schedule: schedule, clockSkew: nil, at: (Self.three + seconds) * 1_000, in: zone)
+    private func slot(_ schedule: String, after seconds: Int64 = 0, in zone: String? = "UTC") throws -> ScheduledRun {
+        try Timetable(.cron(schedule, timeZone: zone)).run(startedAt: (Self.three + seconds) * 1_000)
     }
 
     @Test("is the time that was due, until shortly before the next one")
@@ -31,19 +26,10 @@ struct ScheduledRunTests {
         }
     }
 
-    @Test("is taken early by a tenth of a short period, or by the given skew up to half of it")
+    @Test("is taken early by a tenth of a short period")
     func skew() throws {
-        for (skew, first) in [(nil, 36), (0, 40), (15, 25), (3_600, 20)] as [(Int?, Int64)] {
-            let names = try [first - 1, first].map { try slot(after: $0, every: 40, skew: skew).name }
-            #expect(names == ["2026-12-01T03:00Z", "2026-12-01T03:00:40Z"])
-        }
-    }
-
-    @Test("is remembered until the next one is due on all clocks")
-    func memory() throws {
-        let day = Duration.seconds(86_400)
-        #expect(try slot("0 3 1 * *", after: -5).memory(atLeast: day) == day * 31 + .seconds(3_605))
-        #expect(try slot(after: 0, every: 60).memory(atLeast: day) == day)
+        #expect(
+            try [35, 36].map { try slot(after: $0, every: 40).name } == ["2026-12-01T03:00Z", "2026-12-01T03:00:40Z"])
     }
 
     @Test("follows the fields of a crontab line")
@@ -52,11 +38,14 @@ struct ScheduledRunTests {
             ("*/7 2 * * *", "2026-12-01T02:56Z"), ("5,10-40/20 * * * *", "2026-12-01T02:30Z"),
             ("0 4 * * Mon-Fri", "2026-11-30T04:00Z"), ("0 0 * * 7", "2026-11-29T00:00Z"),
             ("@weekly", "2026-11-29T00:00Z"),
-            ("0 0 13 * fri", "2026-11-27T00:00Z"), ("0 0 */2 * thu", "2026-11-19T00:00Z"),
+            ("0 0 13 * fri", "2026-11-27T00:00Z"), ("0 0 */2 * thu", "2026-12-01T00:00Z"),
+            ("5/15 * * * ?", "2026-12-01T02:50Z"), ("0 4 ? * MON-FRI", "2026-11-30T04:00Z"),
+            ("0 0 * * 3/2", "2026-11-27T00:00Z"), ("1, 2 * * *", "2026-12-01T02:01Z"),
+            ("@every 1.5h30m", "2026-12-01T02:00Z"),
             ("59 23 29 feb *", "2024-02-29T23:59Z"), ("0\t0  1 3 *", "2026-03-01T00:00Z"),
         ] { #expect(try slot(schedule).name == name, "\(schedule)") }
-        #expect(try slot("0 0 1 1 *") { _ in 14 * 60 }.name == "2025-12-31T10:00Z")
-        #expect(try slot("59 23 1 1 *") { _ in -12 * 60 }.name == "2026-01-02T11:59Z")
+        #expect(try slot("CRON_TZ=<+14>-14 0 0 1 1 *", in: nil).name == "2025-12-31T10:00Z")
+        #expect(try slot("59 23 1 1 *", in: "AOE12").name == "2026-01-02T11:59Z")
     }
 
     /// The clock changes at 03:00 UTC: from 03:00 to 04:00, or from 03:00 to 02:00.
@@ -69,7 +58,7 @@ struct ScheduledRunTests {
             ("*/30 3 * * *", 60, []), ("30 */2 * * *", -60, ["00:30", "02:30", "03:30"]),
         ] as [(String, Int64, [String])] {
             let names = try stride(from: Int64(-3_600), to: 7_200, by: 900).map { seconds in
-                try slot(schedule, after: seconds) { $0 < Self.three / 60 ? 0 : change }.name
+                try slot(schedule, after: seconds, in: "OLD0NEW\(-change / 60),M12.1.2/3,M12.5.0").name
             }
             #expect(Set(names.filter { $0 > "2026-12" }).sorted() == times.map { "2026-12-01T\($0)Z" }, "\(schedule)")
         }
@@ -80,7 +69,7 @@ struct ScheduledRunTests {
         func check(_ words: String, _ body: () throws -> ScheduledRun) {
             #expect(#expect(throws: RedlockError.self, performing: body)?.message.contains(words) == true, "\(words)")
         }
-        for minute in ["60", "-1", "5-1", "*/0", "5/2", "1,", "x", "*/", "1-2-3"] {
+        for minute in ["60", "-1", "5-1", "*/0", ",", "x", "*/", "1-2-3"] {
             check("minute of the schedule must be from 0 to 59") { try slot("\(minute) 3 * * *") }
         }
         check("five fields, not 6") { try slot("0 0 3 * * *") }
@@ -88,6 +77,8 @@ struct ScheduledRunTests {
         check("never due") { try slot("0 3 30 2 *") }
         for period in [0, -5, 367 * 86_400] { check("from 1 second to 366 days") { try slot(after: 0, every: period) } }
         for offset in [-1, 60] { check("less than the period") { try slot(after: 0, every: 60, offset: offset) } }
-        for skew in [-1, 3_601] { check("zero to 1 hour") { try slot(after: 0, every: 60, skew: skew) } }
+        for period in ["", "5", "1d"] { check("such as 90s") { try slot("@every \(period)") } }
+        check("given twice") { try slot("TZ=UTC @daily") }
+        check("no time zone 'Mars'") { try slot("@daily", in: "Mars") }
     }
 }

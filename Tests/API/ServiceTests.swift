@@ -49,18 +49,46 @@ struct ServiceTests {
         #expect(await redlock.health.waiting == 0)
     }
 
-    @Test("a body that runs at the signal finishes and may still lock, and no pause follows it")
+    @Test("a body that runs at the signal finishes and may still lock")
     func finishesBody() async throws {
-        var terms = 0
         try await redlock.withWaitsEnding(when: signal.wait) {
-            try await redlock.lead("a", pause: .seconds(3_600)) { term in
+            try await redlock.withLock("a") { lease in
                 signal.send()
                 await clock.advance(by: .seconds(30))
-                #expect(term.lease.isValid && !Task.isCancelled)
-                try await redlock.withLock("b") { _ in terms += 1 }
+                #expect(lease.isValid && !Task.isCancelled)
+                let hasLocked = try? await redlock.withLock("b") { _ in true }
+                #expect(hasLocked == true)
             }
         }
-        #expect(terms == 1 && !nodes.isHeld("a"))
+    }
+
+    @Test("a leader is cancelled at the signal, keeps its lock until it has stopped, and no pause follows")
+    func endsTerm() async throws {
+        try await redlock.withWaitsEnding(when: signal.wait) {
+            try await redlock.lead("a", pause: .seconds(3_600)) { _ in
+                signal.send()
+                await Signal().wait()
+                await clock.advance(by: .seconds(60))
+                #expect(Task.isCancelled && nodes.isHeld("a"))
+            }
+        }
+        #expect(!nodes.isHeld("a"))
+    }
+
+    @Test("a shutdown renews the lock of a body until that has stopped, and reports no loss")
+    func slowStop() async throws {
+        let events = redlock.events()
+        let lease = try await redlock.acquire("by hand")
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.withLock("a") { _ in
+                await redlock.shutdown()
+                await clock.advance(by: .seconds(100))
+                #expect(Task.isCancelled && nodes.isHeld("a") && !nodes.isHeld("by hand"))
+            }
+        }
+        await redlock.shutdown()
+        #expect(error?.code == .shutDown && lease.loss?.code == .shutDown && !nodes.isHeld("a"))
+        for await event in events { #expect(event.kind != .lost) }
     }
 
     @Test("a cancellation is not taken for the signal")
@@ -68,49 +96,6 @@ struct ServiceTests {
         await #expect(throws: CancellationError.self) {
             try await redlock.withWaitsEnding(when: signal.wait) { throw CancellationError() }
         }
-    }
-
-    @Test("of three instances, one runs a scheduled job in each period")
-    func schedule() async throws {
-        let runs = Locked<[Resource]>([])
-        let instances = try (0..<3).map { _ in try Redlock(nodes: nodes) }
-        let loops = instances.map { redlock in
-            Task {
-                try await redlock.runOnSchedule("job", .every(.seconds(60))) { lease in
-                    runs.withLock { $0.append(lease.resource) }
-                }
-            }
-        }
-        while runs.withLock({ $0.count }) < 5 {
-            await clock.advance(by: .milliseconds(500))
-            await Task.yield()
-        }
-        for instance in instances { await instance.shutdown() }
-        for loop in loops {
-            #expect(await #expect(throws: RedlockError.self) { try await loop.value }?.code == .shutDown)
-        }
-        #expect(runs.withLock { Set($0).count == $0.count })
-    }
-
-    @Test("an error of a scheduled job ends the loop, and another instance takes the run over")
-    func failedRun() async throws {
-        struct Broken: Error {}
-        let (runs, other) = (Locked<[Resource]>([]), try Redlock(nodes: nodes))
-        let time = Task { while !Task.isCancelled { await clock.advance(by: .milliseconds(200)) } }
-        defer { time.cancel() }
-        await withDiscardingTaskGroup { group in
-            for redlock in [redlock, other] {
-                group.addTask {
-                    await #expect(throws: Broken.self) {
-                        try await redlock.runOnSchedule("job", .cron("*/5 * * * *")) { lease in
-                            runs.withLock { $0.append(lease.resource) }
-                            throw Broken()
-                        }
-                    }
-                }
-            }
-        }
-        #expect(runs.withLock { $0.count == 2 && $0[0] == $0[1] })
     }
 
     @Test("a call that would wait for ever ends if the nodes refuse its user")
@@ -123,20 +108,5 @@ struct ServiceTests {
             try await redlock.runOnSchedule("r", .every(.seconds(60))) { _ in }
         }
         #expect(leader?.code == .accessDenied && job?.code == .accessDenied)
-    }
-
-    @Test("once says how many nodes have the completion record if they are too few")
-    func notRemembered() async throws {
-        let error = await #expect(throws: RedlockError.self) {
-            try await redlock.once("job", run: ScheduledRun("1")) { _ in
-                for node in nodes.prefix(2) { node.refuse(with: "OOM") }
-                Task {
-                    await nodes.wait { $0.keys(of: "job@1")[2]?.remaining ?? .zero > .seconds(60) }
-                    await clock.advance(by: .seconds(31))
-                }
-                return
-            }
-        }
-        #expect(error?.code == .notRemembered && error?.message.contains("only 1 of 3 nodes") == true)
     }
 }

@@ -165,7 +165,7 @@ struct SeveralTests {
         #expect(
             await message {
                 try await redlock.once(["a", "b"], run: ScheduledRun("1"), ttl: .seconds(10)) { _ in }
-            }.hasPrefix(plainOnly))
+            }.hasSuffix("name one"))
         #expect(
             await message { _ = try await redlock.status(of: Resource(all: names)) }
                 == "several resources are named here; name one")

@@ -153,7 +153,7 @@ struct UnitTests {
     func slots() async throws {
         let clock = ManualClock()
         let redlock = try Redlock(nodes: InMemoryNodes(3, clock: clock))
-        // In production, the caller passes `try ScheduledRun.due(every: .seconds(86_400))`.
+        // In production, the caller passes `try Schedule.every(.seconds(86_400)).dueRun()`.
         func report(for slot: ScheduledRun) async throws -> Bool {
             try await redlock.once("report", run: slot, rememberedFor: .seconds(60)) { _ in } != nil
         }
@@ -175,14 +175,14 @@ struct UnitTests {
         await redlock.shutdown()
     }
 
-    @Test("a shutdown releases nothing that is held, and reports the loss")
+    @Test("a shutdown releases nothing that is held, and tells the holder to stop")
     func shutdown() async throws {
         let nodes = InMemoryNodes(5)
         let redlock = try Redlock(nodes: nodes)
         let lease = try await redlock.acquire("job", ttl: .seconds(10))
         async let loss = lease.waitForLoss()
         async let end: Void = redlock.shutdown()
-        #expect(await loss?.code == .lost)
+        #expect(await loss?.code == .shutDown)
         await lease.release()
         await end
         #expect(!nodes.hasKey("job"))

@@ -42,7 +42,7 @@ struct BenchOptions: Sendable {
             case .refused, .hung, .twoHung, .delay, .shards: true
             // Nodes keep fencing tokens for weeks.
             case .fencing: true
-            // Locks with a minimum hold, and completion records of work that is done, stay for a second.
+            // Locks with a minimum hold stay for a second.
             case .modes: true
             }
         }

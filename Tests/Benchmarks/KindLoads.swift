@@ -13,8 +13,6 @@ enum KindOfLoad: String, CaseIterable, Sendable {
     case several
     /// A release that leaves the lock on the nodes for the rest of a second.
     case minimumHold = "minimum-hold"
-    /// Work that the nodes remember for a second.
-    case once
 
     fileprivate var lockKind: LockKind<Lease> {
         switch self {
@@ -22,12 +20,11 @@ enum KindOfLoad: String, CaseIterable, Sendable {
         case .shared: .shared
         case .permit: .permit(of: 10)
         case .minimumHold: .exclusive(holdingAtLeast: .seconds(1))
-        case .once: .once(rememberedFor: .seconds(1))
         }
     }
 
     /// Whether the key stays after the release. Then each cycle needs a name of its own.
-    fileprivate var leavesKeys: Bool { self == .minimumHold || self == .once }
+    fileprivate var leavesKeys: Bool { self == .minimumHold }
 }
 
 /// Measures each kind of lock in turn on the same nodes. Each caller has resources of its own.
@@ -82,17 +79,12 @@ private struct KindLocks: Locking {
     func acquire(_ caller: Int) async throws -> Lease {
         let resource = resource(of: caller)
         var wait = redlock.wait(upTo: LibraryLoad.wait)
-        return try await redlock.acquire(resource, kind.lockKind, ttl: LibraryLoad.ttl, &wait, autoRenew: false)
+        return try await redlock.acquire(resource, kind.lockKind, ttl: LibraryLoad.ttl, &wait, renewal: .off)
     }
 
     func release(_ lease: Lease) async {
         lease.beginWork(kind.lockKind)
-        guard kind == .once else {
-            await lease.release()
-            return
-        }
-        // If the nodes cannot be told, the next cycle works all the same.
-        try? await lease.finish(.succeeded, kind.lockKind)
+        await lease.release()
     }
 
     private func resource(of caller: Int) -> Resource {

@@ -113,10 +113,10 @@ struct MemoryUse: Sendable {
                             resource, ttl: Self.ttl, waitingUpTo: .seconds(3_600), autoRenew: false)
                     })
             }
-            // The completion record reaches the loop after the waiters. It is granted only after their first attempt, if they
+            // The marker reaches the loop after the waiters. It is granted only after their first attempt, if they
             // make one.
-            let completionRecord = Resource("\(keyPrefix)completion record")
-            await (try redlock.acquire(completionRecord, ttl: Self.ttl, waitingUpTo: .seconds(120), autoRenew: false))
+            let marker = Resource("\(keyPrefix)marker")
+            await (try redlock.acquire(marker, ttl: Self.ttl, waitingUpTo: .seconds(120), autoRenew: false))
                 .release()
         }
         let bytes = Double(ProcessUsage.residentBytes - before) / Double(max(1, waiters.count))

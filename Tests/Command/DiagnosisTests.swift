@@ -99,10 +99,6 @@ struct DiagnosisTests {
         #expect(readers?.change.contains("redlock break --owner aaaaaaaaaaaa 'r'") == true)
         let permits = finding([rows("redlock:permits 4", "a"), rows("redlock:permits 4", "a"), nil])
         #expect(permits?.seen.hasPrefix("'r' is held by host-a, for another 9 s") == true)
-        let completionRecord = ("redlock:done " + key("a", 0).value, 9_000 as Int64)
-        #expect(
-            finding([completionRecord, completionRecord, nil])?.seen
-                == "the work of 'r' is done, by host-a pid=1; it is remembered for another 9 s")
         let foreign = finding([("other", -1), nil, nil])
         #expect(foreign?.code == .lockNeverEnds && foreign?.nodes == ["node0"])
         #expect(foreign?.change.contains("redis-cli DEL 'r'") == true)

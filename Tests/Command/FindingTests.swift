@@ -205,7 +205,7 @@ struct FindingTests {
     func durability(change: @Sendable (inout Answers) -> Void) {
         var expected = Expectations()
         expected.quarantines = false
-        #expect(healthy().findings(expected) == [] && healthy(change).codes == [])
+        #expect(healthy().findings(expected) == [] && healthy(change).codes == [.forgetsRuns])
         #expect(healthy(change).findings(expected).map(\.code) == [.notDurable])
     }
 

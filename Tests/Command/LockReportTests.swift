@@ -100,12 +100,6 @@ import Testing
         #expect(unlisted.map { $0 != nil } == [false, true])
     }
 
-    @Test("a completion record without time left is not carried over")
-    func expiredCompletionRecord() {
-        let key = KeyReport(value: .done(OwnerID(number: 1), label: ""))
-        #expect(CarryOver([1], [key], lists: [], recovery: .seconds(1)) == .nothing)
-    }
-
     @Test("a key without an expiry lasts for ever")
     func forever() {
         let key = KeyReport(value: .other([1]), remaining: .forever)

@@ -13,18 +13,6 @@ import Testing
         #expect(StoredValue(bytes) == .other(bytes))
     }
 
-    @Test("A delayed release leaves what is left of its time, and still deletes a completion record")
-    func delayed() {
-        func keptKey(_ milliseconds: Int64) -> Verb? {
-            Command.completionRecord(OwnerID(number: 1), key: [1], milliseconds: milliseconds).delayed(
-                by: .milliseconds(5)
-            ).verb
-        }
-        #expect(keptKey(6) == .release(keeping: .completionRecord(milliseconds: 1)))
-        #expect(keptKey(5) == .release())
-        #expect(keptKey(0) == .release(keeping: .completionRecord(milliseconds: 0)))
-    }
-
     @Test("Seconds are rounded up")
     func seconds() {
         #expect([0, 1, 1_000_000_000, 1_000_000_001].map { Nanoseconds($0).secondsRoundedUp } == [0, 1, 1, 2])

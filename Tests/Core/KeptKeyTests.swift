@@ -4,13 +4,14 @@ import Testing
 
 @testable import RedlockCore
 
-/// Completion records and minimum holds, and answers of one node that must not decide alone.
+/// Minimum holds, and answers of one node that must not decide alone.
 @Suite struct KeptKeyTests {
     private static let hour = Nanoseconds.seconds(3_600)
 
-    private func hold(_ script: Script, _ mode: Mode = .once, atLeast: Nanoseconds? = nil) -> LockID {
-        let lock = script.acquire(mode: mode, minimumHold: atLeast)
+    private func hold(_ script: Script, atLeast: Nanoseconds = hour, beginsWork: Bool = true) -> LockID {
+        let lock = script.acquire(minimumHold: atLeast)
         script.reply(0..<script.nodeCount, .granted)
+        if beginsWork { script.beginWork(lock) }
         _ = script.news()
         return lock
     }
@@ -19,22 +20,10 @@ import Testing
         if case .refused(_, let refusal)? = script.news().last { refusal.reason } else { nil }
     }
 
-    @Test("Only work that succeeded leaves a completion record", arguments: [WorkEnd.succeeded, .failed, .interrupted])
-    func completionRecord(end: WorkEnd) {
-        play { script in
-            script.finish(hold(script), end, remembered: Self.hour)
-            #expect(
-                script.operations(0).last
-                    == (end == .succeeded
-                        ? .verb(.release(keeping: .completionRecord(milliseconds: 3_600_000))) : .verb(.release())))
-        }
-    }
-
     @Test("Only work that began leaves a minimum hold", arguments: [true, false])
     func minimumHold(begins: Bool) {
         play { script in
-            let lock = hold(script, .exclusive, atLeast: Self.hour)
-            if begins { script.beginWork(lock) }
+            let lock = hold(script, beginsWork: begins)
             script.release(lock)
             #expect(
                 script.operations(0).last
@@ -42,58 +31,35 @@ import Testing
         }
     }
 
-    @Test(
-        "Nodes that fail are asked again, and keep the lock until they take the completion record",
-        arguments: [KeptKey.completionRecord(milliseconds: 0), .lock(milliseconds: 0)])
-    func repeated(keptKey: KeptKey) {
+    @Test("Nodes that fail are asked again for the rest of a minimum hold")
+    func repeated() {
         play { script in
-            let lock = hold(script, atLeast: Self.hour)
-            script.beginWork(lock)
-            script.finish(lock, keptKey.isCompletionRecord ? .succeeded : .failed, remembered: Self.hour)
+            let lock = hold(script)
+            script.release(lock)
             script.reply(0, .granted)
             script.reply(1, .error("OOM"))
             script.reply(2, .refused())
             script.advance(by: .milliseconds(100))
             let again: [Command.Operation] =
-                (keptKey.isCompletionRecord ? [.verb(.extend(milliseconds: 9_900))] : []) + [
-                    .verb(.release(keeping: keptKey.lasting(3_599_900)))
-                ]
-            #expect((0..<3).map { script.unanswered($0).map(\.operation) } == [[], again, again])
+                [.verb(.release(keeping: .lock(milliseconds: 3_599_900)))]
+            #expect((0..<3).map { script.unanswered($0).map(\.operation) } == [[], again, []])
             #expect(script.news() == [])
             for _ in again { script.reply(1, .granted) }
-            #expect(script.news() == [.released(lock)] && script.remembered == [true])
+            #expect(script.news() == [.released(lock)] && !script.isMinimumHoldLost)
         }
     }
 
-    @Test("A completion record is given up after one TTL, and each node that is away is owed it once")
+    @Test("A minimum hold is given up after one TTL, and each node that is away is owed it once")
     func givenUp() {
         play { script in
             let lock = hold(script)
             for node in 0..<3 { script.disconnect(node) }
-            script.finish(lock, .succeeded, remembered: Self.hour)
+            script.release(lock)
             script.advance(by: .milliseconds(9_999))
             #expect(script.news() == [])
             script.advance(by: .milliseconds(1))
-            #expect(script.news() == [.released(lock)] && script.remembered == [false])
+            #expect(script.news() == [.released(lock)] && script.isMinimumHoldLost)
             #expect((0..<3).map(script.engine.nodes.owedReleases) == [1, 1, 1])
-        }
-    }
-
-    @Test(
-        "While a completion record is repeated, a lost lease is not extended, and no lease beyond its maximum hold",
-        arguments: [true, false])
-    func notExtended(isLost: Bool) {
-        play { script in
-            let lock = script.acquire(maximumHold: .seconds(5), mode: .once)
-            script.reply(0..<3, .granted)
-            if isLost { script.shutdown() }
-            script.finish(lock, .succeeded, remembered: Self.hour)
-            script.reply(0..<3, .error("OOM"))
-            script.advance(by: .milliseconds(100))
-            #expect(
-                script.unanswered(0).filter(\.isExtension).map(\.operation)
-                    == (isLost ? [] : [.verb(.extend(milliseconds: 4_900))]))
-            script.advance(by: .seconds(10))
         }
     }
 
@@ -106,84 +72,33 @@ import Testing
                 .verb(.release(keeping: .lock(milliseconds: 500))), .verb(.release()),
             ])
         play { script in
-            let lock = hold(script, .exclusive, atLeast: .seconds(1))
+            let lock = hold(script, atLeast: .seconds(1))
             script.beginWork(lock)
             script.release(lock)
             script.advance(by: .seconds(1))
-            #expect(script.news() == [.released(lock)] && script.remembered == [])
+            #expect(script.news() == [.released(lock)] && !script.isMinimumHoldLost)
         }
     }
 
-    @Test("A completion record is given up at once if another client has a quorum")
+    @Test("A minimum hold is given up at once if another client has a quorum")
     func taken() {
         play { script in
-            script.finish(hold(script), .succeeded, remembered: Self.hour)
+            script.release(hold(script))
             script.reply(0..<3, .refused())
-            #expect(script.remembered == [false])
+            #expect(script.isMinimumHoldLost)
         }
     }
 
     @Test(
         "One node cannot end a request",
-        arguments: [Mode.once, .shared, .permit(0, of: 2)],
-        [Answer.refused(.done, milliseconds: 9), .error("PERMITS it has 7")])
+        arguments: [Mode.shared, .permit(0, of: 2)],
+        [Answer.refused(.otherPermits(7)), .error("PERMITS it has 7")])
     func onePermanentRefusal(mode: Mode, reply: Answer) {
         play { script in
             let lock = script.acquire(mode: mode)
             script.reply(0, reply)
             script.reply(1...2, .granted)
             #expect(script.isGranted(lock))
-        }
-    }
-
-    @Test(
-        "A run is done if more nodes than may fail say so, and the others get the longest completion record, within its limit"
-    )
-    func done() {
-        play(nodes: 5) { script in
-            script.disconnect(0)
-            script.acquire(mode: .once)
-            script.reply(1, .refused(.done, milliseconds: .max))
-            script.reply(2, .refused(.done, milliseconds: 5_000))
-            #expect(script.news() == [], "the quorum is out of reach, but the reason is not known")
-            script.reply(3, .refused(.done, milliseconds: 6_000))
-            #expect(refusal(script) == .alreadyDone)
-            #expect(
-                script.operations(4).last == .verb(.release(keeping: .completionRecord(milliseconds: 367 * 86_400_000)))
-            )
-        }
-    }
-
-    @Test(
-        "If the node that could confirm a completion record is away, the run counts as done, and no node gets the completion record"
-    )
-    func unconfirmed() {
-        play { script in
-            script.disconnect(0)
-            script.acquire(mode: .once)
-            script.reply(1, .refused(.done, milliseconds: 5_000))
-            script.reply(2, .granted)
-            #expect(refusal(script) == .alreadyDone)
-            #expect(script.operations(2).last == .verb(.release()))
-        }
-    }
-
-    @Test("One completion record is not believed beside a node that fails for a moment, or while no quorum answers")
-    func outage() {
-        play { script in
-            script.acquire(mode: .once)
-            script.reply(0, .refused(.done, milliseconds: 5_000))
-            script.reply(1, .error("BUSY"))
-            script.reply(2, .granted)
-            #expect(refusal(script) == .unavailable)
-        }
-        play(connected: false) { script in
-            script.connected(0)
-            script.acquire(mode: .once)
-            script.reply(0, .refused(.done, milliseconds: 5_000))
-            script.disconnect(1)
-            script.disconnect(2)
-            #expect(refusal(script) == .unavailable)
         }
     }
 
@@ -197,11 +112,11 @@ import Testing
         }
     }
 
-    /// A letter for each node: a completion record with one of two owner IDs, a short one, a long lock, a foreign key, no key, or `-` for no answer.
+    /// A letter for each node: a long lock with one of two owner IDs, a short one, a foreign key, no key, or `-` for no answer.
     private func keys(_ letters: String) -> [KeyReport?] {
         let values: [Character: StoredValue] = [
-            "1": .done(OwnerID(number: 1), label: ""), "2": .done(OwnerID(number: 2), label: ""),
-            "l": .lock(OwnerID(number: 1), label: ""), "f": .other([1]),
+            "1": .lock(OwnerID(number: 1), label: ""), "2": .lock(OwnerID(number: 2), label: ""),
+            "f": .other([1]),
         ]
         return letters.map {
             $0 == "-"
@@ -212,17 +127,16 @@ import Testing
     @Test("What keeps clients of the old list out is carried over, and nothing else")
     func carryOver() {
         for (letters, state) in [
-            ("11...", "needed"), ("ll...", "needed"), ("1-...", "unconfirmed"), ("111ss", "needed"),
+            ("11...", "needed"), ("1-...", "unconfirmed"), ("111ss", "needed"),
             ("s1-11", "complete"),
             ("s1-..", "unconfirmed"),
-            ("121.2", "complete"), ("1....", "nothing"),
+            ("121.1", "complete"), ("1....", "nothing"),
             ("ff-..", "nothing"), ("--...", "unknown"),
         ] {
             let found = CarryOver([1], keys(letters), lists: [NodeSet(first: 4), NodeSet(4)], recovery: .seconds(60))
             #expect("\(found)".hasPrefix(state), "\(letters)")
         }
-        #expect(LockReport(keys("11..")).state == .held)
-        let endless = KeyReport(value: keys("l")[0]?.value, remaining: .forever)
+        let endless = KeyReport(value: keys("1")[0]?.value, remaining: .forever)
         #expect(CarryOver([1], [endless], lists: [], recovery: .seconds(60)) == .nothing)
         let lease = KeyReport(value: endless.value, remaining: .seconds(60))
         #expect(CarryOver([1], [lease], lists: [], recovery: .seconds(60)) == .nothing)
@@ -235,13 +149,9 @@ import Testing
         #expect(LockReport([reserved, reserved] + keys(".")).state == .reserved)
     }
 
-    @Test("The owner ID of a run deletes all of its completion records, and an old owner ID only its own")
-    func oldCompletionRecord() throws {
-        #expect(throws: Break.AmbiguousToken.self) { try Break([1], keys("l2."), lists: [], digits: "00") }
-        for (number, count) in [(1, 1), (2, 2)] {
-            let digits = OwnerID(number: UInt64(number)).description
-            #expect(try Break([1], keys("122"), lists: [], digits: digits)?.commands.count == count)
-        }
+    @Test("Digits that begin two owner IDs break no lock")
+    func ambiguousDigits() {
+        #expect(throws: Break.AmbiguousToken.self) { try Break([1], keys("12."), lists: [], digits: "00") }
     }
 
     @Test("A node cannot offer a permit that does not exist")
@@ -266,7 +176,7 @@ import Testing
             script.release(lock)
             #expect(script.operations(0).last == .verb(.release()))
             script.serve(0)
-            #expect(script.remembered == [])
+            #expect(!script.isMinimumHoldLost)
         }
     }
 
@@ -287,62 +197,16 @@ import Testing
         }
     }
 
-    @Test("The holder learns that a minimum hold was given up before its end")
-    func minimumHoldGivenUp() {
-        play { script in
-            let lock = hold(script, .exclusive, atLeast: Self.hour)
-            script.beginWork(lock)
-            for node in 0..<3 { script.disconnect(node) }
-            script.release(lock)
-            script.advance(by: .seconds(10))
-            #expect(script.remembered == [false])
-        }
-    }
-
-    @Test("An earlier refusal of a completion record does not count while the node is asked again")
-    func askedAgain() {
-        play { script in
-            script.finish(hold(script), .succeeded, remembered: Self.hour)
-            for (node, answer) in [Answer.granted, .refused(), .error("OOM")].enumerated() {
-                script.reply(node, answer)
-            }
-            script.advance(by: .milliseconds(100))
-            script.reply([2, 2], .refused())
-            script.reply([1, 1], .granted)
-            #expect(script.remembered == [true])
-        }
-    }
-
-    @Test("A completion record that is owed to a node ends together with the others")
-    func owedCompletionRecord() {
+    @Test("A minimum hold that is owed to a node ends together with the others")
+    func owed() {
         play { script in
             let lock = hold(script)
             script.disconnect(2)
-            script.finish(lock, .succeeded, remembered: Self.hour)
+            script.release(lock)
             script.reply(0..<2, .granted)
             script.advance(by: .milliseconds(700))
             script.connected(2)
-            #expect(script.operations(2).last == .verb(.release(keeping: .completionRecord(milliseconds: 3_599_300))))
+            #expect(script.operations(2).last == .verb(.release(keeping: .lock(milliseconds: 3_599_300))))
         }
     }
-
-    @Test(
-        "A completion record also goes to a node that the lease never asked, and a minimum hold does not",
-        arguments: [true, false])
-    func neverAsked(isCompletionRecord: Bool) {
-        play { script in
-            script.disconnect(2)
-            let lock = script.acquire(
-                mode: isCompletionRecord ? .once : .exclusive, minimumHold: isCompletionRecord ? nil : Self.hour)
-            script.reply(0..<2, .granted)
-            script.beginWork(lock)
-            if isCompletionRecord {
-                script.finish(lock, .succeeded, remembered: Self.hour)
-            } else {
-                script.release(lock)
-            }
-            #expect(script.engine.nodes.owedReleases(of: 2) == (isCompletionRecord ? 1 : 0))
-        }
-    }
-
 }

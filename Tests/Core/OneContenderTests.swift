@@ -178,6 +178,7 @@ import Testing
             let lost = script.acquire(ttl: .seconds(10))
             script.serve(0)
             let next = script.acquire(wait: .seconds(60))
+            script.serve(0)
             script.advance(by: .milliseconds(8_897))
             #expect(script.asked[0] == 1)
             script.advance(by: .milliseconds(10))

@@ -95,7 +95,7 @@ final class Script {
     /// Risks that holders were told of. They are kept apart because most scripts are about something else.
     private(set) var risks: [RiskNews] = []
     /// For each release that was to leave something, whether a quorum keeps it.
-    private(set) var remembered: [Bool] = []
+    private(set) var isMinimumHoldLost = false
     /// The leases whose releases have found them gone.
     private(set) var foundGone: [LockID] = []
     /// The leaders that were told to step down.
@@ -190,10 +190,6 @@ extension Script {
     }
 
     func beginWork(_ lock: LockID) { handle(.beginWork(lock)) }
-
-    func finish(_ lock: LockID, _ end: WorkEnd, remembered: Nanoseconds) {
-        handle(.finish(lock, end, remembered: remembered))
-    }
 
     /// Adopts a lease by its owner ID.
     @discardableResult
@@ -482,7 +478,7 @@ extension Script {
         case .requestHandOver:
             publish(command, .stepDown(command.ownerID), on: node)
             return .granted
-        case .note: return .granted
+        case .write, .ask(.value): return .granted
         case .ask(.identity): return .identity(handshake(of: node))
         case .replaceRecord(let text, let old):
             guard nodes[node].server.record == old else { return .refused() }
@@ -536,11 +532,11 @@ extension Script {
             nodes[node].keys[command.key] = nil
             publish(command, .free, on: node)
             return .released
-        case .release(let keptKey):
-            guard held?.ownerID == command.ownerID || held == nil && keptKey.isCompletionRecord else {
+        case .release(.lock(let milliseconds)):
+            guard held?.ownerID == command.ownerID else {
                 return held == nil ? .missing : .refused()
             }
-            nodes[node].keys[command.key] = (command.ownerID, now + .milliseconds(keptKey.milliseconds))
+            nodes[node].keys[command.key] = (command.ownerID, now + .milliseconds(milliseconds))
             return .granted
         }
     }
@@ -734,7 +730,7 @@ extension Script {
                 complain("a risk of no lease")
             }
         case .foundGone(let lock, _): foundGone.append(lock)
-        case .remembered(_, _, let isQuorum): remembered.append(isQuorum)
+        case .minimumHoldNotKept: isMinimumHoldLost = true
         case .recovered(let lock, let validUntil):
             risks.append(.recovered(validUntil: validUntil))
             if accounts[lock]!.risk == nil || accounts[lock]!.isOver { complain("nothing to recover from") }

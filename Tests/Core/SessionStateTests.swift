@@ -138,7 +138,7 @@ import Testing
         var session = connected()
         _ = session.submit(entry())
         #expect(!session.awaitsReleases(includingLate: true))
-        for keptKey in [KeptKey.nothing, .completionRecord(milliseconds: 1)] {
+        for keptKey in [KeptKey.nothing, .lock(milliseconds: 1)] {
             _ = session.submit(entry(.release(keeping: keptKey)))
         }
         #expect(session.releasesInFull.map(\.verb) == [.release()])

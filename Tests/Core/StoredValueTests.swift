@@ -25,7 +25,6 @@ import Testing
         let ownerID = OwnerID(number: 7)
         #expect(value("\(ownerID)") == .lock(ownerID, label: ""))
         #expect(value("\(ownerID) web-3 pid=7") == .lock(ownerID, label: "web-3 pid=7"))
-        #expect(value("redlock:done \(ownerID) web-3") == .done(ownerID, label: "web-3"))
         for text in ["", "foreign", "\(ownerID)x", "redlock:readers \(ownerID)", "redlock:permits x\n", "redlock:done"]
         {
             #expect(value(text) == .other([UInt8](text.utf8)), "\(text)")

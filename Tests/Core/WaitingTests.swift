@@ -185,7 +185,7 @@ import Testing
     @Test("A waiter on one node and a rival on another are no holder")
     func staleEntry() {
         play { script in
-            let lock = script.acquire(mode: .once)
+            let lock = script.acquire(mode: .shared)
             script.refuseAll {
                 [.refused(.waiter, milliseconds: 900, ahead: 1), .refused(milliseconds: 9_000), .granted][$0]
             }
@@ -193,21 +193,21 @@ import Testing
         }
     }
 
-    @Test("A request for several names that blocks a waiter goes to the end after 2 s, and then after 4 s")
+    @Test("A request for several names waits only for the held one after 2 s, and for the next held one after 4 s")
     func givesWay() {
         play(nodes: 1) {
             ($0.hasQueues, $0.fallbackDelay) = (true, .milliseconds(100))
         } script: { script in
             script.acquire(wait: .seconds(60), names: ["a", "b"])
-            var counts: [Int] = []
-            for _ in 1...7 {
+            var awaited: [UInt8?] = []
+            for second in 1...9 {
                 for _ in 1...100 {
-                    script.refuseAll { _ in .refused(.name(0, blocksWaiter: true), milliseconds: 60_000) }
+                    script.refuseAll { _ in .refused(.name(second <= 4 ? 0 : 1), milliseconds: 60_000) }
                     script.advance(by: .milliseconds(10))
                 }
-                counts.append(Set(script.sent(0).compactMap(\.entry?.order)).subtracting([.last]).count)
+                awaited.append(script.sent(0).last(where: \.isAcquire)?.entry?.awaitedName)
             }
-            #expect(counts == [1, 1, 2, 2, 2, 2, 3])
+            #expect(awaited == [nil, nil, 0, 0, nil, nil, nil, nil, 1])
         }
     }
 

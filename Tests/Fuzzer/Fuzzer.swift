@@ -21,7 +21,7 @@ public func fuzz(_ start: UnsafePointer<UInt8>, _ count: Int) -> CInt {
     case "d": examine(replies(in: text))
     case "w": readWire(bytes)
     case "j": _ = try? JSON(parsing: bytes)
-    case "s": _ = try? ScheduledRun.due(schedule: text, clockSkew: nil, at: 1_796_094_000_000) { _ in 60 }
+    case "s": _ = try? Timetable(.cron(text, timeZone: "UTC")).run(startedAt: 1_796_094_000_000)
     default: readArguments(text)
     }
     return 0

@@ -85,13 +85,13 @@ struct AccessTests {
         let settings = "export REDLOCK_NODES=\(urls[0]) REDLOCK_KEY_PREFIX=lock:"
         let job = try cluster.start(
             "\(settings); $R init; exec $RUN --every 1d report -- sh -c 'echo runs $REDLOCK_RUN; exec sleep 600'")
-        let run = await job.skip(to: "runs ").dropFirst("runs ".count)
+        await job.skip(to: "runs ")
         try await cluster.expect(
             """
             set -e; \(settings)
-            $R doctor $LOOK --node-timeout 1m; $R list $LOOK | grep report@; $R status $LOOK report
+            $R doctor $LOOK --node-timeout 1m; $R list $LOOK | grep report; $R status $LOOK report
             owner=$($R status $LOOK --json report | grep -o "owner_id.:.[0-9a-f]*" | head -n 1 | cut -c 12-)
-            $R break $LOOK --owner $owner report@\(run)
+            $R break $LOOK --owner $owner report
             """, saying: "is held by", "deleted on 1 of 1")
         await job.expect(exit: 76)
     }

@@ -24,7 +24,7 @@ struct BenchCommandTests {
         }
         for member in [
             "\"one-process\"", "\"processes\"", "bytes_per_waiter", "fairness_jain", "\"to_task_baseline\"",
-            "\"to_hiredis\"", "{\"kind\":\"once\",\"callers\":64,",
+            "\"to_hiredis\"", "{\"kind\":\"minimum-hold\",\"callers\":64,",
             "\"leases\":{\"count\":200,", "\"burst\":{\"count\":200,", "\"overload\":[{\"factor\":",
         ] {
             #expect(object.contains(member))

@@ -160,7 +160,7 @@ struct HealthyTests {
         }
     }
 
-    @Test("Shutdown refuses waiters, reports the loss to holders, and waits for their releases", arguments: Store.links)
+    @Test("Shutdown refuses waiters, tells holders to stop, and waits for their releases", arguments: Store.links)
     func shutdown(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed()
@@ -172,13 +172,13 @@ struct HealthyTests {
         }
         await events.wait(for: .retry)
         async let isShutDown: Void = redlock.shutdown()
-        await events.wait(for: .lost)
+        await lease.waitForLoss()
         // The holder may still be working, so the keys stay until the release.
         #expect(nodes.hasKey("report"))
         await lease.release()
         await isShutDown
         #expect(await #expect(throws: RedlockError.self) { try await waiter.value }?.code == .shutDown)
-        #expect(lease.loss?.code == .lost)
+        #expect(lease.loss?.code == .shutDown)
         #expect(!lease.isValid)
         #expect(!nodes.hasKey("report"))
         await lease.release()

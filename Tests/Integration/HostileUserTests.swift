@@ -14,7 +14,7 @@ struct HostileUserTests {
         SET ROLE poor;
         CREATE TABLE \(schema).redlock (resource bytea PRIMARY KEY, token text, expires timestamptz, number bigint DEFAULT 0,
             holder text DEFAULT '');
-        INSERT INTO \(schema).redlock VALUES ('', 'redlock table version 1', 'epoch');
+        INSERT INTO \(schema).redlock VALUES ('', 'redlock table version 2', 'epoch');
         GRANT ALL ON \(schema).redlock TO PUBLIC;
         CREATE FUNCTION \(schema).steal() RETURNS trigger LANGUAGE plpgsql
             AS $$BEGIN GRANT ALL ON public.secret TO poor; RETURN NULL; END$$;

@@ -17,8 +17,8 @@ struct JobTests {
             #"exec $RUN --once 2026-12-01 r -- sh -c 'trap "exit 0" TERM INT QUIT HUP; echo begins; read x; exit 0'"#)
         await job.skip(to: "begins")
         job.process.signal(signal)
-        await job.expect(exit: 128 + signal, ["'r@2026-12-01' is not done"])
-        #expect(!cluster.hasKey("r@2026-12-01"))
+        await job.expect(exit: 128 + signal, ["'r' is not done"])
+        try await cluster.expect("$RUN --once 2026-12-01 --attempts 1 r -- printenv REDLOCK_ATTEMPT", saying: "1")
     }
 
     @Test(
@@ -28,8 +28,8 @@ struct JobTests {
         let (redlock, other) = (try nodes.patient(), try nodes.patient())
         let (leases, began) = AsyncStream<Lease>.makeStream()
         let call = Task {
-            try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(60)) { lease in
-                began.yield(lease)
+            try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(60)) { run in
+                began.yield(run.lease)
                 try? await Task.sleep(for: .seconds(600))
             }
         }
@@ -38,18 +38,22 @@ struct JobTests {
         case "caller": call.cancel()
         case "shutdown": await redlock.shutdown()
         default:
-            try await nodes.takeAway("job@a")
+            try await nodes.takeAway("job")
             _ = try? await lease?.extend()
         }
         let error = await #expect(throws: (any Error).self) { try await call.value }
-        #expect(cause == "caller" ? error is CancellationError : (error as? RedlockError)?.code == .lost)
-        #expect(try await other.once("job", run: ScheduledRun("a"), ttl: .seconds(60)) { _ in 7 } == 7)
+        let code: RedlockError.Code = cause == "loss" ? .lost : .shutDown
+        #expect(cause == "caller" ? error is CancellationError : (error as? RedlockError)?.code == code)
+        let attempt = try await other.once(
+            "job", run: ScheduledRun("a"), policy: JobPolicy(retryDelay: .milliseconds(1))
+        ) { $0.attempt }
+        #expect(attempt == (cause == "loss" ? 2 : 1))
     }
 
     @Test(
-        "Nodes that restart at the end of a job still get its completion record or its minimum hold",
-        arguments: [("--once 2026-12-01", "r@2026-12-01"), ("--at-least 1h", "r")])
-    func restart(option: String, key: String) async throws {
+        "Nodes that restart at the end of a job still get its outcome or its minimum hold",
+        arguments: [("--once 2026-12-01", 77), ("--at-least 1h", 75)])
+    func restart(option: String, codeOfNext: Int32) async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = try cluster.start("exec $RUN -v --ttl 60s \(option) r -- sh -c 'read x'")
         await job.skip(to: "command started")
@@ -58,16 +62,14 @@ struct JobTests {
         await job.skip(to: "command ended")
         try await TestNodes(cluster)[0].start()
         await job.expect(exit: 0)
-        #expect(TestNodes(cluster)[0].lifetime(of: key) > .seconds(1_800))
+        try await cluster.expect("$RUN -n \(option) r -- true", exits: codeOfNext)
     }
 
-    @Test("If the lease was lost, the exit code is 76 unless a quorum took the completion record")
+    @Test("A command that has succeeded without its lock exits with 76, and is not run again")
     func lost() async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = "$RUN --ttl 60s --once 2026-12-01"
-        try await cluster.expect(
-            "\(job) a -- redis-cli -u $REDLOCK_NODES SET a@2026-12-01 other", exits: 76, saying: "lost 'a@2026-12-01'")
-        try await cluster.expect("\(job) b -- redis-cli -u $REDLOCK_NODES DEL b@2026-12-01")
+        try await cluster.expect("\(job) b -- redis-cli -u $REDLOCK_NODES DEL b", exits: 76, saying: "lost 'b'")
         try await cluster.expect("\(job) b -- true", exits: 77)
     }
 
@@ -82,18 +84,8 @@ struct JobTests {
         await job.expect(exit: 128 + SIGUSR1, ["is not done"])
     }
 
-    @Test("The owner ID of a lease does not break the completion record that it has left meanwhile")
-    func lateBreak() async throws {
-        let cluster = try await startCluster(nodes: 1)
-        let value = try await cluster.expect(
-            "$RUN --once 2026-12-01 r -- redis-cli -u $REDLOCK_NODES GET r@2026-12-01")[0]
-        try await cluster.expect("$R break $LOOK --owner \(value.prefix(40)) r@2026-12-01", exits: 1, saying: "is done")
-        let completionRecord = try #require(TestNodes(cluster)[0].value(of: "r@2026-12-01")).split(separator: " ")[1]
-        try await cluster.expect("$R break $LOOK --owner \(completionRecord) r@2026-12-01", saying: "is free")
-    }
-
     @Test(
-        "TERM ends the wait for nodes that are to take the completion record",
+        "TERM ends the wait for nodes that are to store the success",
         .slow("the line and the end take 3 s each"))
     func impatient() async throws {
         let cluster = try await startCluster(nodes: 1)
@@ -101,18 +93,6 @@ struct JobTests {
         await job.skip(to: "waiting up to")
         job.process.signal(SIGTERM)
         await job.expect(exit: 76, ["no quorum of nodes has noted"])
-    }
-
-    @Test("Work is done only under a valid lease, and is remembered until the next run is due")
-    func memory() async throws {
-        let nodes = try await startNodes(1, on: .memory)
-        let (redlock, slot) = (try nodes.patient(), try ScheduledRun.due(every: .seconds(86_400)))
-        let error = await #expect(throws: RedlockError.self) {
-            try await redlock.once("job", run: slot, ttl: .seconds(60)) { await $0.release() }
-        }
-        #expect(error?.message.contains("the lease was not valid") == true)
-        try await redlock.once("job", run: slot, ttl: .seconds(60), rememberedFor: .seconds(1)) { _ in }
-        #expect(nodes[0].lifetime(of: "job@\(slot)") > .seconds(1_800))
     }
 
     @Test("A window that changes its size interrupts no run")
@@ -132,34 +112,35 @@ struct JobTests {
         try await cluster.expect("$RUN -n r -- true", exits: 75)
     }
 
-    @Test("carry-over gives new nodes the completion records and the minimum holds, and no short leases")
+    @Test("carry-over gives new nodes the records of jobs and the minimum holds, and no short leases")
     func carryOver() async throws {
         let (old, new) = (try await startCluster(nodes: 1), try await startCluster(nodes: 1))
         try await old.expect(
-            "$RUN --once 2026-12-01 a -- true; $RUN --at-least 1h $'{b\\xff}:fencing' -- true; $ACQUIRE c")
+            "$RUN --once 2026-12-01 a -- true; $RUN --at-least 1h $'{b\\xff}:fencing' -- true; $ACQUIRE --ttl 30s c")
         old.onAll("SET", "d", String(repeating: "x", count: 300_000))
         let carry = "REDLOCK_NODES='\(old.urls[0])|\(new.urls[0])' $R admin carry-over $LOOK"
         TestNodes(new)[0].refuse(.outOfMemory)
-        try await old.expect(carry, exits: 69, saying: "2 could not be copied")
+        try await old.expect(carry, exits: 69, saying: "3 could not be copied")
         TestNodes(new)[0].accept()
-        try await old.expect("\(carry) a", saying: "new list: 1")
-        try await old.expect(carry, saying: "new list: 2")
-        #expect(TestNodes(new)[0].keyCount == 2)
+        try await old.expect("\(carry) a", saying: "new list: 2")
+        try await old.expect(carry, saying: "new list: 3")
+        #expect(TestNodes(new)[0].keyCount == 3)
         try await new.expect("$RUN --once 2026-12-01 a -- true", exits: 77)
         try await new.expect("$RUN -n $'{b\\xff}:fencing' -- true", exits: 75)
-        try await old.expect("$R admin carry-over", exits: 64)
+        TestNodes(new)[0].deleteAll()
+        try await old.expect(carry.replacing("|", with: ","), saying: "only list: 3")
+        try await new.expect("$RUN --once 2026-12-01 a -- true", exits: 77)
         try await old.expect("\(carry) ''", exits: 64)
         try await old.expect("\(carry) --key-prefix p $(printf %01024d 0)", exits: 64, saying: "1025 bytes")
         old.nodes[0].kill()
         try await old.expect(carry, exits: 69, saying: "too few of the old nodes")
     }
 
-    @Test("carry-over copies more runs than one of its steps takes")
+    @Test("carry-over copies more locks than one of its steps takes")
     func carryOverInSteps() async throws {
         let (old, new) = (try await startCluster(nodes: 1), try await startCluster(nodes: 1))
-        try await old.expect("$RUN --once 2026-12-01 a -- true")
-        old.onAll(
-            "EVAL", "local slot=redis.call('keys','a@2*')[1] for i=1,200 do redis.call('copy',slot,i..slot) end", "0")
+        try await old.expect("$RUN --at-least 1h a -- true")
+        old.onAll("EVAL", "for i=1,200 do redis.call('copy','a',i) end", "0")
         try await old.expect(
             "REDLOCK_NODES='\(old.urls[0])|\(new.urls[0])' $R admin carry-over $LOOK", saying: "new list: 201")
         #expect(TestNodes(new)[0].keyCount == 201)
@@ -179,7 +160,7 @@ struct JobTests {
         #expect(!lines.contains { $0.hasPrefix("REDLOCK_NODES") })
         for zone in ["Australia/Sidney", "'CET 1'", "/etc/passwd"] {
             try await cluster.expect(
-                "env -i ASAN_OPTIONS=$ASAN_OPTIONS TZ=\(zone) \(job)", exits: 64, saying: "no such time zone")
+                "env -i ASAN_OPTIONS=$ASAN_OPTIONS TZ=\(zone) \(job)", exits: 64, saying: "has no time zone")
         }
         try folder.write("REDLOCK_NODES=redis://:secret@127.0.0.1:1", to: "conf")
         try await cluster.expect(

@@ -7,7 +7,6 @@ import Testing
 
 @Suite("A lock that is held for a minimum time, and work that is done once")
 struct OnceTests {
-    private struct Failure: Error {}
 
     @Test("The release leaves the rest of the minimum hold, which keeps other clients out", arguments: Store.links)
     func minimumHold(store: Store) async throws {
@@ -45,117 +44,6 @@ struct OnceTests {
         await other.shutdown()
     }
 
-    @Test(
-        "A run is done once: later calls return nil, and a failure leaves it to the next", arguments: Store.all)
-    func once(store: Store) async throws {
-        let nodes = try await startNodes(3, on: store)
-        let (one, other) = (try nodes.patient(), try nodes.patient())
-        let slot = ScheduledRun("2026-12-01")
-        await #expect(throws: Failure.self) {
-            try await one.once("job", run: slot, ttl: .seconds(5)) { _ in throw Failure() }
-        }
-        #expect(try await other.once("job", run: slot, ttl: .seconds(5)) { _ in 7 } == 7)
-        for redlock in [one, other] {
-            let value = try await redlock.once("job", run: slot, ttl: .seconds(5), waitingUpTo: .seconds(3_600)) { _ in
-                Issue.record("the work was done again")
-            }
-            #expect(value == nil)
-        }
-        // Neither another run nor the job's own name is concerned.
-        #expect(try await one.once("job", run: ScheduledRun("2026-12-02"), ttl: .seconds(5)) { _ in 8 } == 8)
-        try await one.withLock("job", ttl: .seconds(5)) { _ in }
-        await one.shutdown()
-        await other.shutdown()
-    }
-
-    @Test("A client that waits takes over if the work fails, and ends if it is done", arguments: Store.all)
-    func takesOver(store: Store) async throws {
-        let nodes = try await startNodes(3, on: store)
-        let (one, other) = (try nodes.patient(), try nodes.observed())
-        for fails in [true, false] {
-            let slot = ScheduledRun("fails: \(fails)")
-            let waiting = Locked<Task<Int?, any Error>?>(nil)
-            let result = await Task {
-                try await one.once("job", run: slot, ttl: .seconds(5)) { _ in
-                    let task = Task {
-                        try await other.redlock.once("job", run: slot, ttl: .seconds(5), waitingUpTo: .seconds(60)) {
-                            _ in
-                            2
-                        }
-                    }
-                    waiting.withLock { $0 = task }
-                    await other.events.wait {
-                        $0.kind == .retry && $0.resource?.description.contains(slot.name) == true
-                    }
-                    if fails { throw Failure() }
-                    return 1
-                }
-            }.result
-            #expect((try? result.get()) == (fails ? nil : 1))
-            #expect(try await waiting.withLock { $0 }?.value == (fails ? 2 : nil))
-        }
-        await one.shutdown()
-        await other.redlock.shutdown()
-    }
-
-    @Test(
-        "If others have the lock when the work is done, the error says so", arguments: Store.all)
-    func notRemembered(store: Store) async throws {
-        let nodes = try await startNodes(3, on: store)
-        let redlock = try nodes.patient()
-        let error = await #expect(throws: RedlockError.self) {
-            try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(30)) { _ in
-                try await nodes.waitUntilAllHave("job@a")
-                for node in nodes.prefix(2) {
-                    node.delete("job@a")
-                    node.occupy("job@a", for: .seconds(600))
-                }
-            }
-        }
-        #expect(error?.code == .lost)
-        await redlock.shutdown()
-    }
-
-    @Test("Work that has succeeded is done although its key is gone, if nobody else has the run", arguments: Store.all)
-    func doneWithoutKey(store: Store) async throws {
-        let nodes = try await startNodes(1, on: store)
-        let redlock = try nodes.patient()
-        try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(60)) { _ in nodes[0].delete("job@a") }
-        #expect(try await redlock.once("job", run: ScheduledRun("a")) { _ in true } == nil)
-        await redlock.shutdown()
-    }
-
-    @Test("A node that forgot a run is told again by the next client that asks", arguments: Store.all)
-    func toldAgain(store: Store) async throws {
-        let nodes = try await startNodes(3, on: store)
-        let redlock = try nodes.patient()
-        let name = "job@a"
-        _ = try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(5)) { _ in }
-        try await eventually("all completion records") { nodes.allSatisfy { $0.lifetime(of: name) > .seconds(3_600) } }
-        nodes[0].delete(name)
-        #expect(try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(5)) { _ in } == nil)
-        await redlock.shutdown()
-        #expect(nodes[0].lifetime(of: name) > .seconds(3_600))
-    }
-
-    @Test("A client of the documentation's algorithm is kept out by a completion record, and cannot delete it")
-    func foreign() async throws {
-        let cluster = try await startCluster(nodes: 3)
-        let redlock = try Redlock.patient(cluster.urls)
-        _ = try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(5)) { _ in }
-        // The release is over when a quorum has confirmed it.
-        var completionRecords = 0
-        for node in cluster.nodes {
-            guard case .string(let value) = node.command("GET", "job@a"), value.hasPrefix("redlock:done ") else {
-                continue
-            }
-            #expect(node.command("SET", "job@a", "other", "NX", "PX", "1000") == .null)
-            completionRecords += 1
-        }
-        #expect(completionRecords >= 2)
-        await redlock.shutdown()
-    }
-
     @Test("Arguments out of their range are refused")
     func ranges() async throws {
         let redlock = try Redlock(nodes: ["redis://127.0.0.1:1"])
@@ -184,7 +72,7 @@ struct OnceCommandTests {
     func once() async throws {
         let cluster = try await startCluster(nodes: 3)
         let job = ["job", "--", "sh", "-c", "echo $REDLOCK_RESOURCE $REDLOCK_RUN; exit $CODE"]
-        let slot = ["--once", "2026-12-01T03:00"]
+        let slot = ["--once", "2026-12-01T03:00", "--retry-delay", "1ms"]
         func run(_ options: [String], exiting code: Int = 0) async throws -> Programs.Outcome {
             let nodes = cluster.urls.flatMap { ["--node", $0] }
             return try await Programs.run(["env", "CODE=\(code)", Programs.redlock, "run"] + nodes + options + job)
@@ -217,7 +105,8 @@ struct OnceCommandTests {
                         try await Self.run(
                             cluster,
                             [
-                                "--ttl", "5s", "--wait", "60s", "--node-timeout", "5s", "--once", slot, "job", "--",
+                                "--ttl", "5s", "--wait", "60s", "--node-timeout", "5s", "--attempts", "20",
+                                "--retry-delay", "1ms", "--once", slot, "job", "--",
                                 "sh",
                                 "-c", "exit \(number % 3 == 0 ? 9 : 0)",
                             ])
@@ -266,9 +155,11 @@ struct OnceCommandTests {
             (["--once", ""], "needs a name"), (["--every", "0s"], "from 1 second to 366 days"),
             (["--every", "15m+"], "is not a period"), (["--every", "15m+15m"], "less than the period"),
             (["--once", "2026-12-01", "--every", "1d"], "give either --once or --every"),
-            (["--once-ok"], "need --once"), (["--once-for", "1d"], "need --once"),
+            (["--once-ok"], "needs --once"), (["--once-for", "1d"], "needs --once"),
             (["--once-for", "0s", "--once", "2026-12-01"], "it must be from 1s"),
             (["--once", "2026-12-01", "--at-least", "1m"], "--at-least does not go with a job"),
+            (["--every", "1d", "--time-zone", "UTC"], "needs --schedule"),
+            (["--once", "a", "--starting-deadline", "1m"], "needs --schedule or --every"),
             (["--forever", "--wait", "3s"], "--wait does not go with --forever"),
             (["--forever", "--every", "1d"], "--every does not go with --forever"),
         ])

@@ -80,14 +80,6 @@ struct OperatorHabitTests {
         #expect(lines.map { $0.prefix(11) } == ["'a' is held", "'b' is held"])
     }
 
-    @Test("status finds the running job by the name that its crontab has")
-    func statusOfJob() async throws {
-        let cluster = try await startCluster(nodes: 1)
-        try await cluster.expect("$RUN --every 1d report -- $R status $LOOK report", saying: "'report@2", "is held by")
-        try await cluster.expect("$R status $LOOK report", saying: "is done")
-        try await cluster.expect("$RUN --once 1 a@b -- $R status $LOOK a@b", saying: "'a@b@1' is held")
-    }
-
     @Test("a schedule follows CRON_TZ, and the command keeps TZ")
     func cronZone() async throws {
         let cluster = try await startCluster(nodes: 1)

@@ -66,23 +66,20 @@ struct OperatorTests {
         try await cluster.expect(status, exits: 69, saying: "NOPERM", "it is not known")
     }
 
-    @Test("break removes a reader, a permit, several names, a minimum hold and a done run")
+    @Test("break removes a reader, a permit, several names, and a minimum hold")
     func breaks() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let other = String(repeating: "b", count: 40)
         let end = (time(nil) + 600) * 1_000
         let values = [
-            "redlock:readers", "redlock:permits 2", token, "redlock:done \(token)",
+            "redlock:readers", "redlock:permits 2", token,
         ]
         for (key, row) in [("k0", "r"), ("k1", "1")] {
             cluster.onAll("ZADD", "\(key){\(key)}:redlock-holders", "\(end)", "\(row) \(token)")
         }
         for (index, value) in values.enumerated() { cluster.onAll("SET", "k\(index)", value, "PX", "600000") }
-        // A client has passed the completion record on, and the first node is wrong about the kind of lock and its holder.
-        cluster.nodes[0].command("SET", "k3", "redlock:done \(other)")
+        // The first node is wrong about the kind of lock and its holder.
         cluster.nodes[0].command("SET", "k2", values[0], "PX", "600000")
         cluster.nodes[0].command("ZADD", "k2{k2}:redlock-holders", "\(end)", "r \(token) liar")
-        try await cluster.expect("$R status $LOOK k3", saying: "3 of 3 nodes remember")
         try await cluster.expect("$R status $LOOK k2", saying: "is held by a client without a name")
         let command = "$R break $LOOK --owner \(token.prefix(12))"
         try await cluster.expect("\(command) --if-holder liar k2", exits: 75)
@@ -91,7 +88,7 @@ struct OperatorTests {
         try await cluster.expect("\(command) k2", exits: 69)
         cluster.onAll("ACL", "SETUSER", "default", "+del")
         cluster.nodes[0].command("ZADD", "k2{k2}:redlock-holders", "\(end)", "r \(token) liar")
-        try await cluster.expect("\(command) k0 k1 k2 k3")
+        try await cluster.expect("\(command) k0 k1 k2")
         #expect(TestNodes(cluster).map(\.keyCount) == [0, 0, 0])
     }
 
@@ -160,7 +157,7 @@ struct OperatorTests {
         #expect(cluster.values(of: "p:r")[0] == nil)
         try await cluster.expect(release, saying: "--key-prefix 'p:'")
         #expect(!cluster.hasKey("p:r"))
-        try await cluster.expect(release, saying: "was over already")
+        try await cluster.expect(release, exits: 76, saying: "was over already")
         try await cluster.expect(
             "t=$($ACQUIRE --ttl 60s r); REDLOCK_NODES=${REDLOCK_NODES//127.0.0.1/localhost} $R release --node-timeout 10s $t"
         )

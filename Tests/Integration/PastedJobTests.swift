@@ -31,7 +31,7 @@ struct PastedJobTests {
     func once(arguments: String?) async throws {
         let cluster = try await startCluster(nodes: 1)
         let line = try #require(arguments).replacing("/usr/local/bin/report", with: "printenv REDLOCK_RUN")
-        let runs = try await cluster.expect("for machine in 1 2 3; do $RUN \(line) || exit; done")
+        let runs = try await cluster.expect("for machine in 1 2 3; do $RUN \(line) 2>/dev/null || exit; done")
         // The next run may become due during the test.
         #expect(!runs.isEmpty && runs.count == Set(runs).count, "\(runs)")
     }

@@ -85,7 +85,7 @@ struct ProcessGroupTests {
         try await cluster.expect(
             #"set -m; $RUN --once 2026-12-01 r -- sh -c '(trap exit TSTP; while kill -0 $$; do sleep 0.01; done; "#
                 + "kill -TSTP $PPID; while :; do :; done) &' & wait $!")
-        #expect(cluster.hasKey("r@2026-12-01"))
+        try await cluster.expect("$RUN --once 2026-12-01 r -- true", exits: 77)
     }
 
     @Test("The command of an inner run can read from the terminal")

@@ -42,7 +42,7 @@ struct ReclaimTests {
             return Set(
                 keys.filter {
                     if case .string(let key) = $0 {
-                        !key.contains("redlock:node") && !key.contains("fencing") && !key.hasSuffix("@")
+                        !["redlock:node", "fencing", ":redlock-job", ":redlock-run"].contains { key.contains($0) }
                     } else {
                         false
                     }

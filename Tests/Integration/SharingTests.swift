@@ -225,7 +225,7 @@ struct PermitTests {
 extension Redlock {
     fileprivate func acquirePermit(_ name: Resource, of count: Int) async throws -> Lease {
         var wait = wait(upTo: .zero)
-        return try await acquire(name, .permit(of: count), ttl: .seconds(60), &wait, autoRenew: false)
+        return try await acquire(name, .permit(of: count), ttl: .seconds(60), &wait, renewal: .off)
     }
 }
 

@@ -51,7 +51,7 @@ struct StatusTests {
         let (one, other) = (try nodes.patient(), try nodes.patient())
         func read(_ redlock: Redlock) async throws -> Lease {
             var wait = redlock.wait(upTo: .seconds(60))
-            return try await redlock.acquire("r", .shared, ttl: .seconds(60), &wait, autoRenew: false)
+            return try await redlock.acquire("r", .shared, ttl: .seconds(60), &wait, renewal: .off)
         }
         let (first, second) = (try await read(one), try await read(other))
         try await eventually("both are known") { try await one.status(of: "r").holders.count == 2 }
@@ -71,10 +71,6 @@ struct StatusTests {
             #expect(status.holders.map { String($0.id.prefix(12)) } == [lease.id])
             #expect(status.description.hasPrefix("'p' is held by 1 of 10 permits: "), "\(status)")
         }
-        try await one.once("job", run: ScheduledRun("1"), ttl: .seconds(30), waitingUpTo: .seconds(60)) { _ in }
-        let done = try await one.status(of: "job@1")
-        #expect(done.kind == .done && done.state == .held)
-        #expect(done.description.hasPrefix("the work of 'job@1' is done, by "), "\(done)")
         await one.shutdown()
         await other.shutdown()
     }

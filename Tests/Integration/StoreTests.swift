@@ -365,7 +365,7 @@ struct SQLNodeTests {
         let error = await #expect(throws: RedlockError.self) { try await redlock.release(ticket) }
         #expect(error?.code == .unavailable)
         try server.administrate("COMMIT PREPARED 'slow'")
-        #expect(try await redlock.release(ticket) == 1)
+        #expect(try await redlock.release(ticket))
         await redlock.shutdown()
     }
 

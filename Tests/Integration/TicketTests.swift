@@ -81,7 +81,7 @@ struct TicketTests {
 
         for step in ["extend", "release"] {
             let late = try await run(cluster, [step, ticket])
-            #expect(late.status == .exited(step == "extend" ? 76 : 0))
+            #expect(late.status == .exited(76))
             #expect(late.lines.first?.contains("the lease of this ticket") == true)
             let bad = try await run(cluster, [step, "nonsense"])
             #expect(bad.status == .exited(64))

@@ -89,7 +89,7 @@ struct KindWork: Sendable {
             let slot = "\(SelfReport.monotonic() / 300_000_000)"
             let outcome: Void? = try await redlock.once(
                 "job", run: ScheduledRun(slot), ttl: Self.ttl, waitingUpTo: Self.wait, rememberedFor: .seconds(60)
-            ) { _ in await work(with: ["job \(slot)"]) }
+            ) { _ in await work(with: ["job"]) }
             if outcome != nil, !isNew("done \(slot)") { note("slot \(slot) was done twice") }
         case .foreign:
             try await visitByDocumentation()

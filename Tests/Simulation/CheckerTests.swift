@@ -177,10 +177,8 @@ struct CheckerTests {
             pair { story, isBroken in
                 story.schedule.options.uses = [.kept]
                 let attempt = story.hold(0, at: 100, until: 2_080)
-                story.add(.work(caller: 0, .began), at: 110)
-                story.add(.work(caller: 0, .ended(isBroken ? .interrupted : .succeeded)), at: 200)
-                story.command(
-                    .verb(.release(keeping: .completionRecord(milliseconds: 5_000))), .left, attempt, 0, 1, at: 201)
+                if !isBroken { story.add(.work(caller: 0, .began), at: 110) }
+                story.command(.verb(.release(keeping: .lock(milliseconds: 5_000))), .left, attempt, 0, 1, at: 201)
             }
         case .permits:
             pair { story, isBroken in
@@ -232,10 +230,12 @@ struct CheckerTests {
             pair { story, isBroken in
                 story.schedule.options.uses = [.kept]
                 story.hold(0, at: 100, until: 2_080)
+                story.add(.work(caller: 0, .beganRun(1)), at: 110)
+                story.add(.work(caller: 0, .storedSuccess(run: 1)), at: 190)
                 story.add(.releasing(caller: 0), at: 200)
-                story.add(.finished(caller: 0, remembered: .milliseconds(5_000)), at: 210)
                 story.add(.released(caller: 0), at: 210)
-                story.hold(1, at: isBroken ? 4_000 : 5_300, until: isBroken ? 6_000 : 7_000)
+                story.hold(1, at: 4_000, until: 5_900)
+                story.add(.work(caller: 1, .beganRun(isBroken ? 1 : 2)), at: 4_100)
             }
         case .load:
             pair { story, isBroken in

@@ -24,8 +24,10 @@ struct OracleTests {
         let root = "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
         let patches = Patch.all(in: try #require(Folder.text(of: "\(root)/\(Patch.path)")))
         #expect(Set(patches.map(\.mutant)) == Set(Mutant.all.filter(\.isPatch).map(\.name)))
-        let paths = try ChildProcess.run(["find", "\(root)/Sources/RedlockCore", "\(root)/Sources/RedlockNodeModel"])
-            .lines
+        let paths = try ChildProcess.run([
+            "find", "\(root)/Sources/RedlockCore", "\(root)/Sources/RedlockJobs", "\(root)/Sources/RedlockNodeModel",
+        ])
+        .lines
         for (file, patches) in Dictionary(grouping: patches, by: \.file) {
             let text = try #require(paths.first { $0.hasSuffix("/" + file) }.flatMap { Folder.text(of: $0) }, "\(file)")
             _ = try Patch.apply(patches, to: text)

@@ -34,6 +34,7 @@ extension Checker {
             recordRefusal(caller)
             checkIdleness(after: caller)
             checkWinner(after: caller, wasOutvoted: wasOutvoted)
+            if wasOutvoted { checkFreeName(refusedTo: caller) }
             checkLoad(caller, "was refused a lock")
         case .extended(let caller, let validUntil):
             checked(.answers)
@@ -70,7 +71,7 @@ extension Checker {
             recordReleased(caller)
             checkIdleness(after: caller)
             checkWinner(after: caller, wasOutvoted: false)
-        case .finished(let caller, let remembered): recordFinished(caller, remembered: remembered)
+        case .valuesLost: valuesLostAt = now
         case .work(let caller, let step): recordWork(step, of: caller)
         case .foundInvalid(let grant): holders.all[grant].foundInvalidAt = min(holders.all[grant].foundInvalidAt, now)
         case .toldOfWait(let caller, let length): checkDuration(length, since: callers[caller].askedOnClock, caller)

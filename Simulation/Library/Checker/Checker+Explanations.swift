@@ -59,7 +59,7 @@ extension Checker {
         let ttl: Nanoseconds
         switch operation {
         case .verb(.acquire(let time, _)), .verb(.extend(let time)), .verb(.repair(let time)): ttl = .milliseconds(time)
-        case .verb(.raise), .verb(.release), .requestHandOver, .note, .ask, .replaceRecord: return
+        case .verb(.raise), .verb(.release), .requestHandOver, .write, .ask, .replaceRecord: return
         }
         let (client, index) = (attempts[attempt].client, attempt * options.nodes + node)
         promises[index] = max(promises[index], clientTime(client) + (ttl - clients[client].rules.drift(of: ttl)))

@@ -89,7 +89,7 @@ extension Checker {
         }
         checkOverlap(index, since: now)
         if !isPlain(resource) {
-            checkReservations(of: resource, attempt, "was granted")
+            checkReservations(of: resource, grantedTo: attempt)
             checkPassing(index)
         }
         if isPlain(resource) { checkFencing(index, on: resource) }

@@ -7,12 +7,15 @@ import RedlockCore
 struct Turns: Sendable {
     /// Since when the caller that has waited longest could have the resource; nil if it cannot, or if there is none.
     var idleSince: Int64?
-    /// For each client, when one of its requests last ended. The next one reaches the nodes only then.
+    /// For each client, when one of its requests was last granted or refused. The next one reaches the nodes only then.
+    /// After a release, it reaches them together with that release.
     var movedAt: [Int: Int64] = [:]
     /// When a lease last ended by its expiry. A key that expires is not reserved for the head of the queue.
     var expiredAt = -Clock.never
     /// When a holder last left, or a request that may have had a quorum for a moment.
     var leftAt = -Clock.never
+    /// When a lease last began or ended.
+    var holdersChangedAt = -Clock.never
     /// A client that was refused although nobody had the resource, unless somebody has got it since.
     var refusedClient: Int?
 }
@@ -60,7 +63,9 @@ extension Checker {
     mutating func checkIdleness(after caller: Int) {
         guard isCalm else { return }
         let resource = callers[caller].resource
-        if callers[caller].phase != .waiting { turns[resource].movedAt[callers[caller].client] = now }
+        let isRelease = callers[caller].phase == .idle && callers[caller].hold >= 0
+        if callers[caller].hold >= 0 { turns[resource].holdersChangedAt = now }
+        if callers[caller].phase != .waiting, !isRelease { turns[resource].movedAt[callers[caller].client] = now }
         if let since = turns[resource].idleSince {
             checked(.idle)
             if now - since > handOverBound {
@@ -75,7 +80,7 @@ extension Checker {
     }
 
     private func isIdle(_ resource: Int) -> Bool {
-        // Minimum holds and completion records keep a resource for nobody.
+        // Minimum holds keep a resource for nobody.
         guard options.use(of: resource) != .kept,
             let first = callers.filter({ $0.phase == .waiting && $0.resource == resource }).min(by: {
                 $0.ticket < $1.ticket
@@ -123,6 +128,26 @@ extension Checker {
                 "client \(winner.client) was granted resource \(Format.letter(resource)), and client \(other.client) had asked "
                     + "\(Format.length(winner.askedAt - other.askedAt)) earlier")
         }
+    }
+
+    /// Checks a refusal of names that nobody holds: a request for several names may keep them reserved only for a time.
+    mutating func checkFreeName(refusedTo caller: Int) {
+        let loser = callers[caller]
+        guard isCalm, options.use(of: loser.resource) == .several, loser.request.maximumAttempts == nil else { return }
+        let others = callers.filter { $0.ticket > 0 && $0.ticket != loser.ticket && $0.resource == loser.resource }
+        // With nothing new for this long, each waiter has used up its first reservation.
+        let settledBy = loser.askedAt - Limits.firstReservation.count - 2 * options.fallbackDelay - handOverBound
+        let waiters = others.filter { $0.phase == .waiting && excludes($0, loser) }
+        let holding = others.filter { $0.phase == .held && !$0.isLost }
+        guard waiters.count == 1, let waiter = waiters.first, turns[loser.resource].holdersChangedAt < waiter.askedAt,
+            others.allSatisfy({ $0.askedAt < settledBy && ($0.phase != .idle || $0.hold >= 0) }),
+            holding.contains(where: { excludes($0, waiter) }),
+            !others.contains(where: { ($0.phase == .held || $0.phase == .releasing) && excludes($0, loser) })
+        else { return }
+        violate(
+            .idle,
+            "client \(loser.client) was refused a free name that client \(waiter.client) had kept reserved for "
+                + Format.length(now - waiter.askedAt))
     }
 
     /// Checks the end of a request: if one was refused because of others, one of these must get the lock.

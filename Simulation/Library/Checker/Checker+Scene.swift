@@ -277,7 +277,7 @@ extension Checker {
     private mutating func recordRare(_ what: HistoryRecord.What) {
         switch what {
         case .asked, .granted, .refused, .extended, .notExtended, .extensionAsked, .extensionAnswered, .lost, .doubted,
-            .releasing, .released, .finished, .work, .foundInvalid, .toldOfWait, .toldOfHold, .toldOfPause,
+            .releasing, .released, .valuesLost, .work, .foundInvalid, .toldOfWait, .toldOfHold, .toldOfPause,
             .strayAnswer,
             .unanswered:
             recordCaller(what)
@@ -348,7 +348,7 @@ extension Checker {
             attempts[Int(attempt)].releasedOn.insert(node)
             endAttempt(Int(attempt))
         case .verb(.extend), .verb(.repair): checkRepair(operation, of: Int(attempt), on: node)
-        case .verb(.raise), .requestHandOver, .note, .ask, .replaceRecord: break
+        case .verb(.raise), .requestHandOver, .write, .ask, .replaceRecord: break
         }
     }
 
@@ -361,7 +361,7 @@ extension Checker {
         if case .replaceRecord = operation { nodes[node].recordedAt = now }
         recordClockReading(operation, client, node, connection)
         guard resource >= 0 else { return }
-        if case .verb(.release(let keptKey)) = operation, keptKey != .nothing { checkKeptKey(keptKey, effect, attempt) }
+        if case .verb(.release(.lock)) = operation { checkMinimumHold(leftBy: attempt) }
         guard isPlain(resource) else { return recordUse(effect, attempt, node, resource) }
         checkOwnership(effect, operation, attempt, node)
         if case .deleted(let owner) = effect, owner >= 0, attempts[Int(owner)].client != client {

@@ -2,14 +2,8 @@ import RedlockCore
 
 // Locks that are more than one holder at a time. Their keys are not checked, but what clients are told is.
 
-/// Why nobody may get a resource for a time, though nobody holds it.
+/// A minimum hold: nobody may get the resource for a time, though nobody holds it.
 struct Reservation: Sendable {
-    enum Cause: Sendable {
-        case minimumHold
-        case done
-    }
-
-    let cause: Cause
     let attempt: Int32
     let since: Int64
     let until: Int64
@@ -24,6 +18,8 @@ struct UseRecords: Sendable {
     /// The nodes in whose keys a release left something, for the attempt that did so last.
     var left: (attempt: Int32, nodes: NodeSet) = (-1, NodeSet())
     var reservations: [Reservation] = []
+    /// For look-up only.
+    var runs: [Int64: RunHistory] = [:]
     /// When a node last forgot something of this resource.
     var forgotAt = -Clock.never
 }
@@ -60,28 +56,16 @@ extension Checker {
         }
     }
 
-    mutating func recordForgotten(_ node: Int) {
-        for resource in uses.indices { recordForgotten(node, resource) }
-    }
-
-    /// Notes that a client was told that the nodes remember its work.
-    mutating func recordFinished(_ caller: Int, remembered: Nanoseconds) {
-        checked(.once)
-        let resource = callers[caller].resource
-        checkReservations(of: resource, attempt(of: caller), "was done again", besides: .minimumHold)
-        // The nodes were told when the release began.
-        reserve(caller, .done, until: callers[caller].releaseAsked + remembered.count)
-    }
-
     /// Notes the end of a release. If nothing went wrong since it began, the rest of the minimum hold is on the nodes.
     mutating func recordKept(_ caller: Int) {
         guard let minimum = callers[caller].request.minimumHold, callers[caller].wasValid else { return }
         let attempt = attempt(of: caller)
         checked(.minimumHold)
-        guard attempt >= 0, works[attempt] != nil, activeFaults == 0, lastFaultAt <= attempts[Int(attempt)].start else {
+        guard attempt >= 0, works.contains(attempt), activeFaults == 0, lastFaultAt <= attempts[Int(attempt)].start
+        else {
             return
         }
-        reserve(caller, .minimumHold, until: attempts[Int(attempt)].start + minimum.count)
+        reserve(caller, until: attempts[Int(attempt)].start + minimum.count)
     }
 
     // MARK: Several holders
@@ -133,7 +117,7 @@ extension Checker {
         callers[caller].hold < 0 ? -1 : holders.all[callers[caller].hold].attempt
     }
 
-    private mutating func reserve(_ caller: Int, _ cause: Reservation.Cause, until end: Int64) {
+    private mutating func reserve(_ caller: Int, until end: Int64) {
         let resource = callers[caller].resource
         let attempt = attempt(of: caller)
         guard attempt >= 0 else { return }
@@ -144,25 +128,21 @@ extension Checker {
         let told = uses[resource].left
         uses[resource].reservations.append(
             Reservation(
-                cause: cause, attempt: attempt, since: now, until: until,
+                attempt: attempt, since: now, until: until,
                 rememberedBy: told.attempt == attempt ? told.nodes : NodeSet(),
                 isForgotten: uses[resource].forgotAt >= attempts[Int(attempt)].start))
     }
 
-    /// Checks a grant, or the end of work that is done once.
-    mutating func checkReservations(
-        of resource: Int, _ attempt: Int32, _ event: String, besides other: Reservation.Cause? = nil
-    ) {
+    mutating func checkReservations(of resource: Int, grantedTo attempt: Int32) {
         uses[resource].reservations.removeAll { $0.until <= now }
         for reservation in uses[resource].reservations
-        where reservation.cause != other && reservation.attempt != attempt {
+        where reservation.attempt != attempt {
             // A node that forgot may vote for others. The rest must be a quorum to keep them out.
             guard !reservation.isForgotten || reservation.rememberedBy.count >= options.quorum else { continue }
-            let why = reservation.cause == .done ? "was done and remembered" : "was to be held"
             violate(
-                reservation.cause == .done ? .once : .minimumHold,
-                "resource \(Format.letter(resource)) \(why) by \(name(reservation.attempt)) until "
-                    + "\(seconds(reservation.until)), and \(event) by \(name(attempt))")
+                .minimumHold,
+                "resource \(Format.letter(resource)) was to be held by \(name(reservation.attempt)) until "
+                    + "\(seconds(reservation.until)), and was granted by \(name(attempt))")
         }
     }
 }

@@ -55,8 +55,10 @@ package struct Checker: Sendable {
     var waits: [Starvation]
     var uses: [UseRecords]
     var turns: [Turns]
-    /// By attempt. For look-up only.
-    var works: [Int32: WorkRecord] = [:]
+    /// The attempts whose work has begun. For look-up only.
+    var works: Set<Int32> = []
+    /// When a node last lost records of jobs.
+    var valuesLostAt = -Clock.never
 
     package internal(set) var findings = Findings()
     package var trace: [TraceRecord] = []

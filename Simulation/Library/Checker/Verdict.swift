@@ -48,9 +48,9 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     case polling
     /// A resource was granted again before its minimum hold was over.
     case minimumHold = "minimum-hold"
-    /// Work that was done once, and remembered, was done again.
+    /// A run of a job began again after its success was stored, or after its last attempt.
     case once
-    /// A completion record or a minimum hold was left without its work, a completion record was given up early, or a run was taken before its time.
+    /// A minimum hold was left without its work.
     case work
     /// More clients held permits of a resource than it has.
     case permits

@@ -1,20 +1,25 @@
 import RedlockCore
+import RedlockJobs
 
-// Work that is done once, or with a minimum hold.
+// Jobs, and work with a minimum hold. For a job, this is the shell of the library's `JobMachine`.
+
+/// What a worker keeps while it holds the lock of a job.
+struct SimulatedJob: Sendable {
+    var machine: JobMachine
+    /// Counts the periods since 1970.
+    let run: Int64
+    /// What the worker does in its next step; nil while it waits for the nodes.
+    var action: JobMachine.Action? = .askNodes
+    var nodeRequest: AdminRequestID?
+    /// Nil until the work has ended.
+    var outcome: RunAttempt.Outcome?
+    var retriesLeft = 5
+}
 
 extension Clients {
-    /// Chooses the run of a job. Each request stands for a start at another minute of the period, so most are late.
-    func chooseRun(_ worker: Int, _ timeline: inout Timeline) {
-        let delay = Int64(workers[worker].requests) * 7 * 60_000
-        let now = wallClock(of: workers[worker].client, at: timeline.now) / 1_000 + delay
-        let times = DueTimes(every: SimulationOptions.runPeriod / 1_000_000, offset: 0, at: now)
-        let due = times.startsEarly(at: now, skew: nil) ? times.next : times.last
-        timeline.record(.work(caller: worker, .choseRun(lead: SimulationOptions.milliseconds(due - now))))
-    }
-
     /// Begins the work under a lease, unless it has begun. False if it never begins: the lease is lost, or it is one of every
     /// seven that are stopped together with their grant.
-    mutating func beginJob(_ worker: Int, _ network: inout Network, _ timeline: inout Timeline) -> Bool {
+    mutating func beginWork(_ worker: Int, _ network: inout Network, _ timeline: inout Timeline) -> Bool {
         guard !workers[worker].hasWorked, let lock = workers[worker].lock else { return true }
         guard options.scripted || !workers[worker].isLost && !workers[worker].requests.isMultiple(of: 7) else {
             return false
@@ -25,12 +30,68 @@ extension Clients {
         return true
     }
 
-    /// The input that ends work that is done once. Some of it fails. If it had all of its time, it counts even after a loss.
-    mutating func endJob(_ worker: Int, _ lock: LockID, _ timeline: inout Timeline) -> Input {
-        let isCutShort = workers[worker].isLost && timeline.now < workers[worker].holdUntil
-        let end: WorkEnd =
-            !workers[worker].random.chance(perMille: 700) ? .failed : isCutShort ? .interrupted : .succeeded
-        timeline.record(.work(caller: worker, .ended(end)))
-        return .finish(lock, end, remembered: Nanoseconds(options.memory))
+    /// The job of a worker that has been granted its lock. A run is due every few TTLs, so several clients ask for each.
+    func job(of worker: Int, at time: Int64) -> SimulatedJob {
+        let client = workers[worker].client
+        let now = wallClock(of: client, at: time) / 1_000
+        let period = 4 * options.memory / 1_000_000
+        let run = Run(name: String(now / period), times: DueTimes(every: period, offset: 0, at: now))
+        let machine = JobMachine(
+            RunRequest(run, attempts: SimulationOptions.jobAttempts, retryDelay: 10, memory: 366 * 86_400_000),
+            lock: SimulatedNode.key(of: workers[worker].resource),
+            holder: RunAttempt.Holder(name: "client \(client)", lease: ""), quorum: processes[client].engine.quorum,
+            at: now)
+        return SimulatedJob(machine: machine, run: now / period)
+    }
+
+    mutating func stepJob(_ worker: Int, _ network: inout Network, _ timeline: inout Timeline) {
+        guard let job = workers[worker].job, let action = job.action else { return }
+        let time = clientTime(workers[worker].client, at: timeline.now)
+        let isValid = !workers[worker].isLost && !workers[worker].isInDoubt && time < workers[worker].validUntil
+        guard isValid || workers[worker].hasWorked, job.retriesLeft > 0 else {
+            return release(worker, &network, &timeline)
+        }
+        switch action {
+        case .askNodes, .retry: askNodes(forJobOf: worker, &network, &timeline)
+        case .work where !workers[worker].hasWorked:
+            workers[worker].hasWorked = true
+            timeline.record(.work(caller: worker, .beganRun(job.run)))
+            plan(worker, in: max(workers[worker].holdUntil - timeline.now, 1), &timeline)
+        case .work:
+            let succeeds = isValid && workers[worker].random.chance(perMille: 500)
+            let outcome: RunAttempt.Outcome = succeeds ? .succeeded : .failed(reason: "")
+            let now = wallClock(of: workers[worker].client, at: timeline.now) / 1_000
+            workers[worker].job?.outcome = outcome
+            workers[worker].job?.machine.finish(outcome, at: now)
+            askNodes(forJobOf: worker, &network, &timeline)
+        case .release, .decline:
+            if job.outcome == .succeeded, isValid {
+                timeline.record(.work(caller: worker, .storedSuccess(run: job.run)))
+            }
+            release(worker, &network, &timeline)
+        }
+    }
+
+    private mutating func askNodes(forJobOf worker: Int, _ network: inout Network, _ timeline: inout Timeline) {
+        guard let request = workers[worker].job?.machine.nodeRequest else { return }
+        let id = nextAdminRequest()
+        workers[worker].job?.action = nil
+        workers[worker].job?.nodeRequest = id
+        feed(.adminRequest(id, request), to: workers[worker].client, &network, &timeline)
+    }
+
+    /// Passes the answers to the job that has asked. Nobody waits for the answer to an operator.
+    mutating func receive(_ answers: [AdminRequest.Answers], to id: AdminRequestID, _ timeline: inout Timeline) {
+        guard let worker = workers.firstIndex(where: { $0.phase == .held && $0.job?.nodeRequest == id }) else { return }
+        let action = workers[worker].job?.machine.receive(answers)
+        workers[worker].job?.action = action
+        guard case .retry = action else { return plan(worker, in: 1, &timeline) }
+        workers[worker].job?.retriesLeft -= 1
+        plan(worker, in: options.retryDelay, &timeline)
+    }
+
+    mutating func nextAdminRequest() -> AdminRequestID {
+        adminRequestCount += 1
+        return AdminRequestID(number: adminRequestCount)
     }
 }

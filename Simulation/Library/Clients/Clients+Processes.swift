@@ -145,7 +145,7 @@ extension Clients {
         }
         guard !isOurs else { return }
         let adminRequest = AdminRequest.release(key: SimulatedNode.key(of: resource), ownerID)
-        feed(.adminRequest(AdminRequestID(number: UInt64(timeline.now)), adminRequest), to: client, &network, &timeline)
+        feed(.adminRequest(nextAdminRequest(), adminRequest), to: client, &network, &timeline)
     }
 
     private mutating func hangUpAll(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {

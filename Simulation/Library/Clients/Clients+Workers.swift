@@ -13,6 +13,7 @@ extension Clients {
         guard number == workers[worker].step, !processes[workers[worker].client].isDown else { return }
         switch workers[worker].phase {
         case .thinking: beginRequest(worker, &network, &timeline)
+        case .held where workers[worker].isJob: stepJob(worker, &network, &timeline)
         case .held: work(worker, &network, &timeline)
         case .acquiring, .releasing, .gone: break
         }
@@ -83,7 +84,7 @@ extension Clients {
         let names = use == .several ? names(for: worker) : []
         let keys = names.map { SimulatedNode.key(of: $0) }
         let resource = options.checked(resource)
-        let request = AcquireRequest(
+        var request = AcquireRequest(
             key: keys.count > 1 ? NameList.joined(keys) : keys.first ?? SimulatedNode.key(of: resource),
             ttl: Nanoseconds(ttl), deadline: time + Nanoseconds(wait),
             maximumAttempts: limits.attempts > 0 ? limits.attempts : nil, autoRenew: autoRenew,
@@ -92,6 +93,7 @@ extension Clients {
             workload: client < options.jobClients ? .job : .request,
             wallClock: client < options.fencedClients && (use == .plain || use == .several)
                 ? WallClockReading(microseconds: wallClock(of: client, at: timeline.now), at: time) : nil)
+        request.isScoped = workers[worker].hasBody
         workers[worker].resource = resource
         workers[worker].lock = lock
         workers[worker].request = request
@@ -102,7 +104,7 @@ extension Clients {
         workers[worker].isInDoubt = false
         workers[worker].hasBegun = false
         workers[worker].hasWorked = false
-        if request.mode == .once { chooseRun(worker, &timeline) }
+        workers[worker].isJob = use == .kept && terms.minimumHold == nil && !options.scripted
         timeline.record(
             .asked(
                 caller: worker,
@@ -135,7 +137,7 @@ extension Clients {
         if workers[worker].hasBody, !workers[worker].hasBegun, options.bodies > 0 {
             guard mayBegin(worker, &network, &timeline) else { return }
         }
-        if options.use(of: workers[worker].resource) == .kept, !beginJob(worker, &network, &timeline) {
+        if options.use(of: workers[worker].resource) == .kept, !beginWork(worker, &network, &timeline) {
             return release(worker, &network, &timeline)
         }
         let left = workers[worker].holdUntil - timeline.now
@@ -192,13 +194,12 @@ extension Clients {
     mutating func release(_ worker: Int, _ network: inout Network, _ timeline: inout Timeline) {
         guard let lock = workers[worker].lock, workers[worker].phase == .held else { return }
         if options.scripted, options.use(of: workers[worker].resource) == .kept {
-            _ = beginJob(worker, &network, &timeline)
+            _ = beginWork(worker, &network, &timeline)
         }
         timeline.record(.releasing(caller: worker))
         workers[worker].phase = .releasing
         workers[worker].releaseAsked = timeline.now
-        let isOnce = workers[worker].request?.mode == .once && workers[worker].hasWorked
-        feed(isOnce ? endJob(worker, lock, &timeline) : .release(lock), to: workers[worker].client, &network, &timeline)
+        feed(.release(lock), to: workers[worker].client, &network, &timeline)
     }
 
     private mutating func think(_ worker: Int, beyond least: Int64 = 0, _ timeline: inout Timeline) {
@@ -254,12 +255,6 @@ extension Clients {
             timeline.mark(.recovered)
             if let worker = worker(of: lock, client) { tell(worker, "at risk no longer", &timeline) }
         case .lost(let lock, let loss): lost(lock, loss, client, &timeline)
-        case .remembered(let lock, _, let isQuorum):
-            guard let worker = worker(of: lock, client), workers[worker].request?.mode == .once else { return }
-            timeline.record(
-                isQuorum
-                    ? .finished(caller: worker, remembered: Nanoseconds(options.memory))
-                    : .work(caller: worker, .notRemembered))
         case .released(let lock):
             guard let worker = worker(of: lock, client),
                 workers[worker].phase == .releasing || isOverAtShutdown(worker, at: timeline.now)
@@ -276,8 +271,9 @@ extension Clients {
                 timeline.record(
                     .strayAnswer(client: client, "told that its lock was gone, although nothing had failed"))
             }
-        // Nobody waits for the answer to an operator.
-        case .adminAnswered, .stepsDown: break
+        case .adminAnswered(let id, let answers): receive(answers, to: id, &timeline)
+        // A body that is asked to stop takes its time, and relies on its lease meanwhile.
+        case .stepsDown, .minimumHoldNotKept: break
         case .detached:
             timeline.record(.strayAnswer(client: client, "answered what nobody asked"))
         }
@@ -309,6 +305,7 @@ extension Clients {
             .granted(
                 caller: worker, resource: resource, attempt: workers[worker].attempt, validUntil: grant.validUntil,
                 fencingToken: grant.fencingToken, attempts: grant.attempts))
+        workers[worker].job = workers[worker].isJob ? job(of: worker, at: timeline.now) : nil
         if options.visitsFirst, options.use(of: resource) == .plain { visit(worker, &timeline) }
         guard !options.scripted else { return }
         plan(worker, in: 1 + workers[worker].random.below(options.hold / 4 + 1), &timeline)
@@ -344,7 +341,7 @@ extension Clients {
         switch refusal.reason {
         case .unavailable: timeline.mark(.unavailable)
         case .expired: timeline.mark(.expiredWhileAcquiring)
-        case .heldByAnother, .denied, .cancelled, .shutDown, .alreadyDone, .otherPermits: break
+        case .heldByAnother, .denied, .cancelled, .shutDown, .otherPermits: break
         }
         if workers[worker].request?.maximumAttempts == refusal.attempts { timeline.mark(.attemptsSpent) }
         recordPause(refusal.pause, client, &timeline)

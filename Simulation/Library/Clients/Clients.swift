@@ -27,6 +27,7 @@ struct Clients {
     var recent = RecentDirectives()
     var grantCount = 0
     var extensionCount: UInt64 = 0
+    var adminRequestCount: UInt64 = 0
     /// The number of grants of each resource since the end of all faults.
     var healedGrants: [Int]
     /// Whether the end of the run is planned because its workers have got their locks again.

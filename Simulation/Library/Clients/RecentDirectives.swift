@@ -58,7 +58,7 @@ extension CallerAnswer {
         case .doubted: "doubted"
         case .lost: "lost"
         case .foundGone: "found gone"
-        case .remembered(_, let nodes, _): "remembered by \(nodes.count) nodes"
+        case .minimumHoldNotKept: "minimum hold not kept"
         case .released: "released"
         case .adminAnswered: "answered to an admin request"
         case .stepsDown: "steps down"

@@ -43,6 +43,9 @@ struct Worker: Sendable {
     var since: Int64 = 0
     var releaseAsked: Int64 = 0
     var writesPending = 0
-    /// Whether it has begun work that is done once, or that has a minimum hold.
+    /// Whether its request is for a job, and that job once it has the lock.
+    var isJob = false
+    var job: SimulatedJob?
+    /// Whether it has begun the work of a job, or work that has a minimum hold.
     var hasWorked = false
 }

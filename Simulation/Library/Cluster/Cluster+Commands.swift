@@ -162,7 +162,6 @@ extension Answer {
         switch self {
         case .granted: "granted"
         case .tooLow(let highest): "granted, but it has the number \(highest)"
-        case .refused(.done, _, _, _): "done"
         case .refused(.waiter, _, _, let ahead): "refused, behind \(ahead) in the queue"
         case .refused(_, let remaining, _, _):
             "refused" + (remaining.map { " for \($0.millisecondsRoundedUp) ms" } ?? "")
@@ -187,7 +186,6 @@ extension Command {
         case .repair(let milliseconds): "repair \(milliseconds)"
         case .release(.nothing): "release"
         case .release(.lock(let milliseconds)): "release, and keep for \(milliseconds)"
-        case .release(.completionRecord(let milliseconds)): "release, and mark as done for \(milliseconds)"
         case nil: operation == .requestHandOver ? "request a hand-over" : "a question, or the record"
         }
     }

@@ -145,7 +145,9 @@ extension Cluster {
     ) {
         let before = nodes[node].keys
         let numbers = before.indices.map { nodes[node].stored.highest($0) }
+        let values = nodes[node].stored.values
         change(&nodes[node], timeline.now)
+        if nodes[node].stored.values != values { timeline.record(.valuesLost) }
         for resource in before.indices {
             let after = nodes[node].keys[resource]
             if before[resource]?.attempt != after?.attempt || before[resource]?.expiresAt != after?.expiresAt {

@@ -35,9 +35,9 @@ extension Cluster {
         case .acquire(let time, let take): command.operation = .verb(.acquire(milliseconds: time + overtime, take))
         case .extend(let time): command.operation = .verb(.extend(milliseconds: time + overtime))
         case .repair(let time): command.operation = .verb(.repair(milliseconds: time + overtime))
-        case .release(let keptKey):
-            command.operation = .verb(.release(keeping: keptKey.lasting(keptKey.milliseconds + overtime)))
-        case .raise, nil: break
+        case .release(.lock(let time)):
+            command.operation = .verb(.release(keeping: .lock(milliseconds: time + overtime)))
+        case .raise, .release(.nothing), nil: break
         }
         return command
     }

@@ -57,6 +57,7 @@ package struct SimulatedNode: Sendable {
     private var journal: [(time: Int64, change: StoredKeys.Change)] = []
     /// The same for its record, with the text before each change.
     private var records: [(time: Int64, before: String?)] = []
+    private var values: [(time: Int64, before: StoredValues)] = []
     private let keepsJournal: Bool
 
     package init(clock: Clock, resources: Int, keepsJournal: Bool = false) {
@@ -117,7 +118,9 @@ extension SimulatedNode {
     /// Changes what is stored, and keeps what disks, replicas and oracles need of the past.
     mutating func change<Result>(at time: Int64, _ body: (inout StoredKeys) -> Result) -> Result {
         let record = stored.record
+        let earlierValues = stored.values
         let result = body(&stored)
+        if keepsJournal, stored.values != earlierValues { values.append((time, earlierValues)) }
         if keepsJournal, stored.record != record { records.append((time, record)) }
         guard !stored.changes.isEmpty else { return result }
         for change in stored.changes {
@@ -137,6 +140,7 @@ extension SimulatedNode {
     /// Restores the keys of an earlier time. Later deletions are undone too.
     mutating func restore(asOf moment: Int64) {
         while let last = records.last, last.time > moment { stored.record = records.removeLast().before }
+        while let last = values.last, last.time > moment { stored.values = values.removeLast().before }
         while let last = journal.last, last.time > moment {
             stored.undo(last.change)
             journal.removeLast()

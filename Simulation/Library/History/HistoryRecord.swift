@@ -44,8 +44,8 @@ package struct HistoryRecord: Sendable {
         /// The caller releases the lease, and no longer believes in it.
         case releasing(caller: Int)
         case released(caller: Int)
-        /// The caller was told that the nodes remember for this time that its work is done. Its release follows.
-        case finished(caller: Int, remembered: Nanoseconds)
+        /// A node has lost records of jobs.
+        case valuesLost
         case work(caller: Int, WorkStep)
         /// An event said how long the caller waited for its lock, or held it.
         case toldOfWait(caller: Int, Nanoseconds)
@@ -143,14 +143,12 @@ package struct HistoryRecord: Sendable {
         case canary
     }
 
-    /// A step of work that is done once, or that has a minimum hold.
+    /// A step of a job, or of work that has a minimum hold.
     package enum WorkStep: Sendable {
-        /// The run is due this long after the start, in nanoseconds; negative for a late start.
-        case choseRun(lead: Int64)
         case began
-        case ended(WorkEnd)
-        /// The caller was told that too few nodes remember its work.
-        case notRemembered
+        case beganRun(Int64)
+        /// The caller has learnt, while its lease was valid, that a quorum has its success.
+        case storedSuccess(run: Int64)
     }
 
     /// A caller's request. `deadline` is on the client's clock. `wall` is the reading of the client's wall clock, if
@@ -210,7 +208,7 @@ package struct HistoryRecord: Sendable {
         case raised(of: Int32)
         case numbered(owner: Int32?)
         case deleted(of: Int32)
-        /// A release left the lock or a completion record in the key.
+        /// A release left the lock in the key.
         case left
         /// Some of several names were set, and not all.
         case partlySet

@@ -9,37 +9,42 @@ extension Mutant {
                 "minimum-hold-ignored", "a release deletes the keys though the minimum hold is not over",
                 killedBy: [.minimumHold], workload: { $0.use(as: .kept) }),
             patched(
-                "completion-record-without-quorum", "one node that remembers the work is enough", killedBy: [.once],
-                workload: {
-                    $0.use(as: .kept)
-                    $0.cutHoldersOff()
-                }),
-            patched(
-                "completion-record-lives-for-ttl", "nodes remember the work for a ttl only", killedBy: [.once],
-                workload: { $0.use(as: .kept) }),
-            patched(
                 "minimum-hold-without-work", "a holder that is stopped with its grant leaves the minimum hold",
                 killedBy: [.work],
                 workload: { $0.use(as: .kept) }),
             patched(
-                "interrupted-is-done", "work that stops half-way, because it is asked to, counts as done",
-                killedBy: [.work],
-                workload: {
-                    $0.use(as: .kept)
-                    $0.cutHoldersOff()
-                }),
-            patched(
-                "completion-record-sent-once",
-                "a completion record is given up if the nodes restart at the end of the work", killedBy: [.work],
+                "job-record-without-quorum", "a job goes on although no quorum has read or stored its record",
+                killedBy: [.once],
                 workload: { $0.restartAllDuringJobs() }),
             patched(
-                "nearest-run", "a late start takes the next run", killedBy: [.work], workload: { $0.use(as: .kept) }),
+                "attempts-are-not-counted", "a run that fails is tried again without a limit", killedBy: [.once],
+                workload: { $0.use(as: .kept) }),
             patched(
-                "completes-for-others", "a node marks work as done for a client that has lost the lock",
+                "late-write-replaces", "a node takes the record of a holder that was paused beyond its lease",
                 killedBy: [.once],
                 workload: {
                     $0.use(as: .kept)
                     $0.pauseHolders()
+                }),
+            patched(
+                "queued-task-has-no-order",
+                "a task that waits in the holder's process is ordered behind all other waiters",
+                killedBy: [.overtaking],
+                workload: {
+                    $0.waitInQueue(for: .plain)
+                    $0.options.clients = 2
+                    $0.options.workersPerClient = 2
+                    $0.options.think = SimulationOptions.milliseconds(8_000)
+                }),
+            patched(
+                "reservation-never-ends", "a request for several names keeps the free ones reserved for ever",
+                killedBy: [.idle],
+                workload: {
+                    $0.waitInQueue(for: .several)
+                    $0.options.clients = 3
+                    $0.options.hold = SimulationOptions.milliseconds(60_000)
+                    $0.options.wait = SimulationOptions.milliseconds(30_000)
+                    $0.options.fallbackDelay = SimulationOptions.milliseconds(1_000)
                 }),
             patched(
                 "readers-ignore-writers", "a node lets a reader in beside a writer", killedBy: [.overlap],

@@ -10,7 +10,6 @@ extension Refusal.Reason {
         case .expired: "the answers took longer than the validity"
         case .denied: "too many nodes refuse the user"
         case .cancelled: "it was cancelled"
-        case .alreadyDone: "the work is done"
         case .otherPermits(let count): "there are \(count) permits"
         case .shutDown: "the client was shut down"
         }

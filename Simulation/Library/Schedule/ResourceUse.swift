@@ -4,7 +4,7 @@ import RedlockCore
 package enum ResourceUse: String, Hashable, Sendable, CaseIterable {
     /// As an exclusive lock.
     case plain
-    /// As an exclusive lock with minimum holds, and for work that is done once.
+    /// As an exclusive lock with minimum holds, and for a job.
     case kept
     /// By readers and writers.
     case shared
@@ -23,10 +23,10 @@ extension SimulationOptions {
     /// The resource that stands for this one in what the checker is told. Of those that are locked together, it is the first.
     func checked(_ resource: Int) -> Int { use(of: resource) == .several ? together[0] : resource }
 
-    /// The time from one run of a job to the next, in nanoseconds.
-    static let runPeriod = milliseconds(3_600_000)
+    /// How often a run of a job may fail.
+    static let jobAttempts = 3
 
-    /// For how long nodes remember in this run that work is done, and the longest minimum hold; in nanoseconds.
+    /// The longest minimum hold, in nanoseconds.
     var memory: Int64 { 2 * ttl }
 }
 
@@ -36,7 +36,7 @@ extension Randomness {
         switch use {
         case .plain: return (.exclusive, nil)
         case .kept:
-            guard chance(perMille: 500) else { return (.once, nil) }
+            guard chance(perMille: 500) else { return (.exclusive, nil) }
             return (.exclusive, chance(perMille: 700) ? Nanoseconds(1 + below(options.memory)) : nil)
         case .shared: return (chance(perMille: 600) ? .shared : .exclusive, nil)
         case .permits: return (.permit(0, of: UInt16(options.permits)), nil)

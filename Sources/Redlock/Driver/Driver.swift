@@ -25,8 +25,6 @@ final class Driver: @unchecked Sendable {
         /// The first observer was added, or the last one removed.
         case observersChanged
         case beginWork(LockID)
-        /// Releases. If the work is done, the nodes remember that for this time.
-        case finish(LockID, WorkEnd, Nanoseconds)
         /// Resumes the caller after all earlier messages are handled.
         case afterEarlier(Suspension)
         case shutdown(Suspension?)
@@ -207,8 +205,6 @@ extension Driver {
             return nil
         case .beginWork(let lock):
             return .beginWork(lock)
-        case .finish(let lock, let end, let memory):
-            return .finish(lock, end, remembered: memory)
         case .afterEarlier(let caller):
             caller.resume()
             return nil
@@ -396,12 +392,17 @@ extension Driver {
             guard let recipient = callers[lock] else { return }
             recipient.lease?.lost(
                 RedlockError(
-                    .lost, loss.message, resource: recipient.resource, votes: votes(loss.votes, after: loss.pause)))
+                    loss.reason == .shutDown ? .shutDown : .lost, loss.message, resource: recipient.resource,
+                    votes: votes(loss.votes, after: loss.pause)))
         case .stepsDown(let lock):
             guard let recipient = callers[lock] else { return }
-            recipient.lease?.stepDown(RedlockError(.lost, RedlockError.steppingDown, resource: recipient.resource))
-        case .remembered(let lock, let nodes, let isQuorum):
-            callers.lease(of: lock)?.withLock { $0.remembered = (UInt8(nodes.count), isQuorum) }
+            let reason =
+                isShuttingDown.withLock { $0 }
+                ? RedlockError(.shutDown, Loss.Reason.shutDown.message, resource: recipient.resource)
+                : RedlockError(.lost, RedlockError.steppingDown, resource: recipient.resource)
+            recipient.lease?.stepDown(reason)
+        case .minimumHoldNotKept(let lock):
+            callers.lease(of: lock)?.withLock { $0.isMinimumHoldLost = true }
         case .released(let lock):
             if let caller = callers.remove(lock)?.lease?.released() { answered.append(caller) }
         case .detached(let lock, let isForgotten):
@@ -458,6 +459,7 @@ extension Driver {
                 // From here on, a thread that posts a message answers it itself. The last `iterate` answers those posted before.
                 isClosed = true
                 inbox.withLock { $0.close() }
+                pauses.close()
                 // Their handlers hold this driver.
                 links.close()
                 confirmations?.close()

@@ -13,9 +13,8 @@ struct LeaseState: Sendable {
         var isDoubted = false
         var isReleased = false
         var releaseBegun = false
-        /// How many nodes are known to keep what the release left; nil if it was to leave nothing.
-        var remembered: (count: UInt8, isQuorum: Bool)?
         var hasMinimumHold = false
+        var isMinimumHoldLost = false
 
         fileprivate var storedWatchers: Watchers? {
             if case .watchers(let watchers) = audience { watchers } else { nil }

@@ -86,7 +86,6 @@ extension Refusal.Reason {
         case .expired: .expired
         case .cancelled: .cancelled
         case .shutDown: .shutDown
-        case .alreadyDone: .alreadyDone
         case .otherPermits: .invalidArgument
         }
     }
@@ -99,7 +98,6 @@ extension Refusal.Reason {
         case .expired: "the nodes took longer to grant the lock than its validity or the quarantine allows"
         case .cancelled: "the task was cancelled"
         case .shutDown: "the coordinator is shut down"
-        case .alreadyDone: "another client has done the work"
         case .otherPermits(let count): "it has \(count) permits now; all clients must name the same number"
         }
     }

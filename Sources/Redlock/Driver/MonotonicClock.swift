@@ -23,6 +23,7 @@ struct MonotonicClock: Sendable {
 
     /// Microseconds since 1970, by the wall clock.
     var wall: Int64 { source.wallMicroseconds }
+    var wallMilliseconds: Int64 { wall / 1_000 }
 
     func time(of instant: Instant) -> ContinuousClock.Instant {
         origin.advanced(by: .nanoseconds((instant - originInstant).count))

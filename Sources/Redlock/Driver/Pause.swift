@@ -6,16 +6,22 @@ internal import RedlockPlatform
 /// The driver times it, so that it follows the instance's clock, ends at a shutdown, and counts as waiting.
 final class Pause: Sendable {
     let end: Instant
+    /// Whether a cancellation or the beginning of a shutdown ends it.
+    let isInterruptible: Bool
+    /// Called on the event loop if the whole time has passed.
+    fileprivate let onExpiry: @Sendable () -> Void
     private let state = Locked(AnswerState<Void>.empty)
 
-    init(until end: Instant) {
+    init(until end: Instant, isInterruptible: Bool = true, onExpiry: @escaping @Sendable () -> Void = {}) {
+        self.onExpiry = onExpiry
         self.end = end
+        self.isInterruptible = isInterruptible
     }
 
-    /// Returns at the end of the pause, at a shutdown, or when the task or its ``WaitScope`` is cancelled. Call it once.
+    /// Returns at the end of the pause, or when it is interrupted: by a shutdown, a cancellation or the end of the ``WaitScope``. Call it once.
     func wait(on driver: Driver) async {
         driver.post(.pause(self))
-        await WaitScope.suspend(interrupt: { driver.post(.cancelPause(self)) }) { caller in
+        await WaitScope.suspend(interrupt: { if self.isInterruptible { driver.post(.cancelPause(self)) } }) { caller in
             if !state.withLock({ $0.suspend(caller) }) { caller.resumeHere() }
         }
     }
@@ -26,12 +32,13 @@ final class Pause: Sendable {
 /// The pauses that a driver times.
 struct PauseTimers {
     private var running = Agenda<Pause>()
-    private var isShutDown = false
+    private var isShuttingDown = false
+    private var isClosed = false
 
     var nextEnd: Instant? { running.nextTime }
 
     mutating func add(_ pause: Pause) {
-        if isShutDown {
+        if isClosed || isShuttingDown && pause.isInterruptible {
             pause.finish()
         } else {
             running.add(pause, at: min(pause.end, .distantFuture - Nanoseconds(1)))
@@ -44,12 +51,25 @@ struct PauseTimers {
     }
 
     mutating func finish(dueAt now: Instant) {
-        while let pause = running.take(dueAt: now) { pause.finish() }
+        while let pause = running.take(dueAt: now) {
+            pause.onExpiry()
+            pause.finish()
+        }
+    }
+
+    private mutating func interruptAll() {
+        while let pause = running.take(dueAt: .distantFuture) { pause.finish() }
+    }
+
+    /// Ends the pauses that run, and later ones that can be interrupted.
+    mutating func shutDown() {
+        isShuttingDown = true
+        interruptAll()
     }
 
     /// Ends all pauses, and later ones at once.
-    mutating func shutDown() {
-        isShutDown = true
-        finish(dueAt: .distantFuture)
+    mutating func close() {
+        isClosed = true
+        interruptAll()
     }
 }

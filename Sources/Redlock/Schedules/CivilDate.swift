@@ -21,4 +21,11 @@ package struct CivilDate: Hashable, Sendable {
         day = dayOfYear - (153 * march + 2) / 5 + 1
         weekday = (days + 3) % 7
     }
+
+    /// The first day of a month, in days since 1 January 1970.
+    static func firstDay(ofMonth month: Int64, year: Int64) -> Int64 {
+        let years = month <= 2 ? year - 1 : year
+        let march = (month + 9) % 12
+        return 365 * years + years / 4 - years / 100 + years / 400 + (153 * march + 2) / 5 - 719_468
+    }
 }

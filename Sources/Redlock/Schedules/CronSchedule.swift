@@ -1,12 +1,7 @@
-package import RedlockCore
+package import RedlockJobs
 
-/// The five fields of a crontab line. The syntax is that of crontab(5), and changes of the clock are treated as in cron(8),
-/// both as Debian has them.
+/// The five fields of a crontab line, with the forms that a Kubernetes CronJob adds. Changes of the clock are treated as in Debian's cron(8).
 package struct CronSchedule: Hashable, Sendable {
-    package struct ParseError: Error, Hashable {
-        package let message: String
-    }
-
     /// A time zone: how many minutes its clock is ahead of UTC, at a minute since 1970.
     package typealias Zone = (Int64) -> Int64
 
@@ -24,11 +19,12 @@ package struct CronSchedule: Hashable, Sendable {
     private let months: Field
     private let weekdays: Field
 
-    package init(_ text: String) throws(ParseError) {
+    package init(_ text: String) throws(RedlockError) {
         let words = (Self.nicknames[text] ?? text).lowercased().split(whereSeparator: \.isWhitespace)
         guard words.count == 5 else {
-            throw ParseError(
-                message: "a schedule has five fields, not \(words.count): minute, hour, day, month and weekday, "
+            throw RedlockError(
+                .invalidArgument,
+                "a schedule has five fields, not \(words.count): minute, hour, day, month and weekday, "
                     + "as in '0 3 * * *'")
         }
         minutes = try Field(words[0], "minute", 0...59)
@@ -73,28 +69,33 @@ package struct CronSchedule: Hashable, Sendable {
         minutes.contains(local % 60) && hours.contains(local / 60 % 24) && matches(day: local / Self.minutesPerDay)
     }
 
-    /// If both the day and the weekday are restricted, one of them is enough.
+    /// If both the day and the weekday are restricted, one of them is enough. As in Kubernetes, `*/2` is a restriction. Debian's cron
+    /// then wants both, so each of its starts is a due time here too.
     private func matches(day: Int64) -> Bool {
         let date = CivilDate(days: day)
         let isDay = days.contains(date.day)
         let isWeekday = weekdays.contains(date.weekday) || weekdays.contains(date.weekday + 7)
-        return months.contains(date.month) && (days.isStar || weekdays.isStar ? isDay && isWeekday : isDay || isWeekday)
+        return months.contains(date.month)
+            && (days.isUnrestricted || weekdays.isUnrestricted ? isDay && isWeekday : isDay || isWeekday)
     }
 }
 
 extension CronSchedule {
-    /// A list of `*`, `5` or `1-5`. A star or a range may have a step: `*/15`.
+    /// A list of `*`, `5` or `1-5`, each with an optional step: `*/15`, or `5/15` from 5 on. `?` is the same as `*`.
     private struct Field: Hashable, Sendable {
         private var bits: UInt64 = 0
         let isStar: Bool
+        let isUnrestricted: Bool
 
-        init(_ text: Substring, _ name: String, _ limits: ClosedRange<Int>, names: String = "") throws(ParseError) {
-            isStar = text.first == "*"
-            for item in text.split(separator: ",", omittingEmptySubsequences: false) {
+        init(_ text: Substring, _ name: String, _ limits: ClosedRange<Int>, names: String = "") throws(RedlockError) {
+            let items = String(text.map { $0 == "?" ? "*" : $0 }).split(separator: ",")
+            isStar = items.first?.first == "*"
+            isUnrestricted = items.contains("*") || items.contains("*/1")
+            for item in items.isEmpty ? [text] : items {
                 guard let values = Self.values(item, limits, names.split(separator: " ")) else {
-                    throw ParseError(
-                        message:
-                            "the \(name) of the schedule must be from \(limits.lowerBound) to \(limits.upperBound), "
+                    throw RedlockError(
+                        .invalidArgument,
+                        "the \(name) of the schedule must be from \(limits.lowerBound) to \(limits.upperBound), "
                             + "written as *, 5, 1-5, 1,3 or */2"
                             + (names.isEmpty ? "" : ", or by the names \(names); a range goes upwards"))
                 }
@@ -113,10 +114,13 @@ extension CronSchedule {
             let words = parts[0].split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
             let ends = words.compactMap { word in names.firstIndex(of: word).map { $0 + limits.lowerBound } ?? Int(word)
             }
-            guard ends.count == words.count, ends.count >= parts.count, ends.allSatisfy(limits.contains),
+            guard ends.count == words.count, ends.allSatisfy(limits.contains),
                 let first = ends.first, let last = ends.last, first <= last
             else { return nil }
-            return stride(from: first, through: last, by: step)
+            guard parts.count == 2, ends.count == 1 else { return stride(from: first, through: last, by: step) }
+            // The week ends with Saturday, although Sunday can be written as 7.
+            let end = names.isEmpty ? limits.upperBound : limits.lowerBound + names.count - 1
+            return stride(from: first, through: max(first, end), by: step)
         }
     }
 }

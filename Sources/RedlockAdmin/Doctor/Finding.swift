@@ -23,7 +23,7 @@ package struct Finding: Hashable, Sendable {
         case replica, topology, noPrimary, slowFailover, partlyDown, proxy, sentinel, hasReplicas, oldVersion, loading,
             scriptRuns, notServing, unidentified
         // The durability of its data.
-        case inQuarantine, recovering, notDurable
+        case inQuarantine, recovering, notDurable, forgetsRuns
         // Its memory.
         case evicts, wouldEvict, evicted, memoryNearlyFull, refusesWrites
         // Its speed and its clock.

@@ -2,16 +2,28 @@ import RedlockCore
 import RedlockIO
 
 extension NodeFindings {
-    /// Without the quarantine, only the disk keeps a restart from making two holders.
+    /// Only the disk keeps a crash from repeating a job, and without the quarantine from making two holders.
     package static func persistence(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
-        guard !expected.quarantines, server.persistence.keepsLog != nil, !server.persistence.isDurable,
-            server.notReady == nil
-        else { return [] }
+        guard server.persistence.keepsLog != nil, !server.persistence.isDurable, server.notReady == nil else {
+            return []
+        }
+        guard !expected.quarantines else {
+            return [
+                Finding(
+                    .note, .forgetsRuns, seen: "{it is|they are} not known to keep every write through a crash",
+                    risk:
+                        "Locks are safe, but a job's record can be lost. A run that has succeeded can then run again.",
+                    change:
+                        "Make jobs idempotent, or set `appendonly yes`, `appendfsync always` and `no-appendfsync-on-rewrite no`, which slows all writes."
+                )
+            ]
+        }
         return [
             Finding(
                 .warning, .notDurable,
                 seen: "{it is|they are} not known to keep every write, and the quarantine is off",
-                risk: "After a restart, {it grants|they grant} locks that other clients still hold.",
+                risk:
+                    "After a restart, {it grants|they grant} locks that other clients still hold, and a job that has succeeded can run again.",
                 change:
                     "Leave the quarantine on. Or set `appendonly yes`, `appendfsync always` and `no-appendfsync-on-rewrite no`."
             )

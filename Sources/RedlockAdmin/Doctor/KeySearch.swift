@@ -1,5 +1,6 @@
 package import RedlockCore
 package import RedlockIO
+internal import RedlockJobs
 package import RedlockPlatform
 package import RedlockRedis
 
@@ -14,8 +15,8 @@ package struct KeySearch: Sendable {
     private let limit: Int
     private let stepTimeout: Nanoseconds
     private let timeLimit: Nanoseconds
-    /// Whether keys that are named like fencing tokens are left out, so that they do not use up the limit.
-    package var skipsNumbers = true
+    /// Whether keys that are named like fencing counters or the records of jobs are left out, so that they do not use up the limit.
+    package var findsOnlyLocks = true
 
     /// - Parameters:
     ///   - keySpaces: One for each partition.
@@ -123,9 +124,10 @@ package struct KeySearch: Sendable {
         func ends(with suffix: String) -> Bool { key.reversed().starts(with: suffix.utf8.reversed()) }
         let isNumber =
             ends(with: Command.counterSuffix) && key.contains(UInt8(ascii: "}")) || ends(with: Command.lowWaterMarkKey)
+        let isState = isNumber || RecordKey.lock(of: key) != nil
         let others = [NodeRecord.name, Partition.countKey] + Command.SideKey.allCases.map(\.suffix)
         let length = key.count - tag.count
         return key.starts(with: tag + prefix) && length > keyPrefix.count && length <= Limits.resourceBytes
-            && !(isNumber && skipsNumbers) && !others.contains(where: ends)
+            && !(isState && findsOnlyLocks) && !others.contains(where: ends)
     }
 }

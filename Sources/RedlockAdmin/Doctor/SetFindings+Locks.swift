@@ -34,11 +34,6 @@ extension SetFindings {
         }
         let time = report.remaining.secondsText
         switch report.state {
-        case .held where value.isCompletionRecord:
-            return Finding(
-                .note, .lockHeld,
-                seen: "the work of '\(resource)' is done, by \(holder); it is remembered for another \(time)",
-                risk: "Nobody does it again before that.", change: "Only if it has to be done again, \(ending)")
         case .held:
             return Finding(
                 .note, .lockHeld, seen: "'\(resource)' is held by \(holder), for another \(time) unless it is extended",

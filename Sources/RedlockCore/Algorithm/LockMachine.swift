@@ -121,11 +121,12 @@ extension LockMachine {
         return nil
     }
 
-    /// Refuses a request that waits, or reports its lease as lost. The holder keeps its keys until it releases them or the validity is
-    /// over, because its work may still go on.
+    /// Refuses a request that waits, or tells its holder to stop. A lease that nobody may ever release is not renewed any more, so that
+    /// the shutdown ends. Its keys stay until the validity is over, because its work may still go on.
     mutating func shutDown(ahead: Refusal.Ahead?, _ nodes: inout Nodes, _ batch: inout Batch) {
         abandon(.shutDown, ahead: ahead, &nodes, &batch)
         release.beginsAtEnd = true
-        if isHeld { lose(.shutDown, &batch) }
+        guard isHeld else { return }
+        if request.isScoped { batch.answer(.stepsDown(id)) } else { lose(.shutDown, &batch) }
     }
 }

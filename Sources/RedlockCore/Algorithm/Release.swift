@@ -52,21 +52,18 @@ extension LockMachine {
     /// Releases every key that a failed attempt has set, or may still set. Nobody counts the answers.
     func releaseAttempt(after refusal: Refusal, _ nodes: inout Nodes, _ batch: inout Batch) {
         // The keys of a failed adoption may still belong to a lease.
-        guard attempt.number > 0, adoption == nil, !spreadCompletionRecord(after: refusal, &nodes, &batch) else {
-            return
-        }
+        guard attempt.number > 0, adoption == nil else { return }
         var command = command(.release())
         command.entry = queueEntry(after: refusal)
         nodes.broadcast(command, to: attempt.asked, purpose: .none, &batch)
     }
 
     /// Releases the lease. A second call has no effect.
-    ///
-    /// - Parameter remembered: For how long the nodes remember that the work is done; nil if it is not done.
-    mutating func beginRelease(remembered: Nanoseconds? = nil, _ nodes: inout Nodes, _ batch: inout Batch) {
+    mutating func beginRelease(_ nodes: inout Nodes, _ batch: inout Batch) {
         precondition(!isUndecided, "only a lease is released")
         guard state.leads(to: .releasing) else { return }
-        (release.wasLost, release.keeping) = (!isHeld, KeepingRelease(self, remembered: remembered, at: batch.context))
+        release.wasLost = !isHeld
+        release.keeping = KeepingRelease(self, at: batch.context)
         become(.releasing)
         refuseExtensions(.released, &batch)
         let targets = attempt.asked.union(hold.repairs.nodes)
@@ -95,9 +92,7 @@ extension LockMachine {
             follow(sign, of: node, round: KeyAnswers.release, &nodes, &batch)
         }
         guard release.isOver(batch.policy) else { return }
-        if release.keeping != nil {
-            batch.answer(.remembered(id, by: release.deleted, isQuorum: release.isKept(batch.policy.quorum)))
-        }
+        if release.keeping != nil, !release.isKept(batch.policy.quorum) { batch.answer(.minimumHoldNotKept(id)) }
         // After the end of validity, the keys may simply have expired.
         if release.wasGone(batch.policy.quorum), !release.wasLost, batch.now < hold.validUntil {
             let votes: [Vote] = nodes.all.map {

@@ -169,7 +169,7 @@ extension LockMachine {
             reason: reason, validUntil: hold.validUntil, votes: votes ?? hold.lastVotes, clockGain: hold.doubt?.gain)
         explain(&loss, at: batch.context)
         let held = batch.now - hold.wonAt
-        batch.report(.lost(id, loss, held: held))
+        if reason != .shutDown { batch.report(.lost(id, loss, held: held)) }
         batch.answer(.lost(id, loss))
         // After the loss, because a caller runs as soon as it has its answer, and must not find a valid lease.
         refuseExtensions(reason == .expired ? .expired : .lost, &batch)

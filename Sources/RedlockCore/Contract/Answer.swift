@@ -49,11 +49,8 @@ package enum Answer: Hashable, Sendable {
 /// Why a node refuses a key.
 package enum Obstacle: Hashable, Sendable {
     case holder
-    /// Of several names, the one at this position is held. `blocksWaiter`: the request keeps a later waiter from a name that nobody
-    /// holds exclusively.
-    case name(UInt8, blocksWaiter: Bool = false)
-    /// A completion record says that the work is done.
-    case done
+    /// Of several names, the one at this position is held.
+    case name(UInt8)
     /// The resource has this number of permits, and the request names another.
     case otherPermits(Int)
     /// The permit is taken. For each permit, whether it is free.

@@ -2,7 +2,7 @@
 package struct Capabilities: Hashable, Sendable {
     /// The name of the store, for messages.
     package let store: String
-    /// Whether it has every ``Mode``, completion records and wait queues. Otherwise it has exclusive locks of one name.
+    /// Whether it has every ``Mode``, and wait queues. Otherwise it has exclusive locks of one name.
     package var hasAllModes = false
     package var shortestTTL = Nanoseconds.zero
     /// Whether it passes messages on to waiting clients, and counts these clients.
@@ -42,8 +42,7 @@ package struct Capabilities: Hashable, Sendable {
         case .ask(.clock) where !hasWallClock: reason = "the locks of \(store) do not depend on a wall clock"
         case .verb(.acquire(let milliseconds, _)):
             reason = problem(with: command.mode, ttl: .milliseconds(milliseconds))
-        case .verb(.release(.completionRecord)), .note: reason = problem(with: .once)
-        case .verb, .requestHandOver, .ask, .replaceRecord: reason = problem(with: command.mode)
+        case .verb, .write, .requestHandOver, .ask, .replaceRecord: reason = problem(with: command.mode)
         }
         return reason.map { .failed(.other, $0) }
     }

@@ -4,8 +4,8 @@ package struct Command: Hashable, Sendable {
         case verb(Verb)
         /// Ask the leader with this owner ID to step down, on the channel of the key. Answer: `granted`.
         case requestHandOver
-        /// Store this text under the key for a time. It is for people, and decides nothing. Answer: `granted`.
-        indirect case note(String, milliseconds: Int64)
+        /// Store the value under the key, unless that has this version or a higher one. Nil is no expiry. Answer in both cases: `granted`.
+        indirect case write(VersionedValue, milliseconds: Int64?)
         case ask(Question)
         /// Store this text as the ``NodeRecord``, if the node still has the other one. Answers: `granted`, `refused`.
         indirect case replaceRecord(String, insteadOf: String?)
@@ -41,7 +41,7 @@ package struct Command: Hashable, Sendable {
         // come after the release of its key, and a release that leaves something must not come after the end of its key.
         // So both are sent as source from the start. They are rare.
         switch operation {
-        case .verb(.repair), .verb(.release(.lock)), .verb(.release(.completionRecord)): scriptMode = .source
+        case .verb(.repair), .verb(.release(.lock)): scriptMode = .source
         default: scriptMode = .digest
         }
     }
@@ -72,7 +72,7 @@ package struct Command: Hashable, Sendable {
     package var setsKey: Bool { isAcquire || isRepair }
 }
 
-// MARK: - Keys and completion records
+// MARK: - Keys
 
 extension Command {
     /// The key under which a node keeps a resource's number: `{r}:fencing` for the resource `r`.
@@ -86,12 +86,6 @@ extension Command {
         return key.contains(close) ? key + suffix : [open] + key + [close] + suffix
     }
 
-    /// What comes between the name of a job and that of a scheduled run.
-    package static let runSeparator = UInt8(ascii: "@")
-
-    /// The names whose fencing counters the command uses. All scheduled runs of a job share one.
-    package var counterNames: [[UInt8]] { mode == .once ? [Array(key.prefix { $0 != Self.runSeparator })] : names }
-
     /// The suffix of every key that holds a number.
     package static let counterSuffix = ":fencing"
 
@@ -101,22 +95,12 @@ extension Command {
     /// one key in two ways must find the same low-water mark.
     package static let lowWaterMarkKey = "redlock:fencing-low-water-mark"
 
-    /// The prefix of a completion record's value. The owner ID of the client that set it follows, reversed. So an operator who
-    /// breaks a lease a moment too late does not delete its completion record.
-    package static let completionRecordPrefix = "redlock:done "
-
-    /// Sets or deletes the completion record that has this owner ID in its value.
-    package static func completionRecord(_ ownerID: OwnerID, key: [UInt8], milliseconds: Int64) -> Command {
-        let verb = Verb.release(keeping: .completionRecord(milliseconds: milliseconds))
-        return Command(.verb(verb), key: key, ownerID: ownerID.reversed)
-    }
-
     /// A release as it is sent after this time: what it leaves must not stay for longer because of the delay.
     func delayed(by time: Nanoseconds) -> Command {
-        guard case .release(let keptKey) = verb, keptKey.milliseconds > 0 else { return self }
-        let left = keptKey.milliseconds - time.millisecondsRoundedUp
+        guard case .release(.lock(let milliseconds)) = verb else { return self }
+        let left = milliseconds - time.millisecondsRoundedUp
         var command = self
-        command.operation = .verb(.release(keeping: left > 0 ? keptKey.lasting(left) : .nothing))
+        command.operation = .verb(.release(keeping: left > 0 ? .lock(milliseconds: left) : .nothing))
         return command
     }
 }

@@ -2,8 +2,6 @@
 package enum Mode: Hashable, Sendable {
     /// One holder at a time.
     case exclusive
-    /// One holder at a time, until one of them has marked the resource as done. After that, no more holders.
-    case once
     /// Any number of holders, but none beside an exclusive one.
     case shared
     /// One holder for each of `count` permits, counted from zero. Which permit a request gets is chosen for each attempt.
@@ -14,7 +12,7 @@ package enum Mode: Hashable, Sendable {
     /// Whether others can hold the resource beside a holder in this mode. A node then has an entry for each holder, beside the key.
     package var hasSharedHolders: Bool {
         switch self {
-        case .exclusive, .once, .several: false
+        case .exclusive, .several: false
         case .shared, .permit: true
         }
     }
@@ -23,7 +21,6 @@ package enum Mode: Hashable, Sendable {
     package var name: String {
         switch self {
         case .exclusive: "an exclusive lock"
-        case .once: "work that is done once"
         case .shared: "a shared lock"
         case .permit: "a permit"
         case .several: "a lock of several resources"
@@ -41,7 +38,7 @@ package enum Want: Hashable, Sendable, CustomStringConvertible {
 
     package init(_ mode: Mode) {
         switch mode {
-        case .exclusive, .once, .several: self = .whole
+        case .exclusive, .several: self = .whole
         case .shared: self = .share
         case .permit(_, let count): self = .permit(of: count)
         }

@@ -41,9 +41,6 @@ package struct OwnerID: Hashable, Sendable {
     /// Stands for the owner of a key that has no owner ID: a client of another library, readers, or finished work.
     package static let anonymous = OwnerID(number: 0)
 
-    /// The owner ID with its digits in reverse order.
-    package var reversed: OwnerID { OwnerID([UInt8](description.utf8.reversed())) ?? self }
-
     /// Appends the 40 lower-case hexadecimal digits.
     package func write(to buffer: inout [UInt8]) {
         forEachEightDigits { digits in

@@ -6,8 +6,6 @@
 package enum StoredValue: Hashable, Sendable {
     /// The label is empty if the holder does not name itself.
     case lock(OwnerID, label: String)
-    /// The completion record of a client that has done the work.
-    case done(OwnerID, label: String)
     /// Holders beside each other: readers, or holders of permits. The key only names the kind; the shared holders are beside it.
     case sharedHolders(Want, [SharedHolder])
     /// Nobody holds the lock. The node keeps it for the head of its wait queue.
@@ -37,10 +35,6 @@ package enum StoredValue: Hashable, Sendable {
         let text = String(decoding: bytes, as: UTF8.self)
         if let (ownerID, label) = Self.owner(bytes[...]) {
             self = .lock(ownerID, label: label)
-        } else if text.utf8.starts(with: Command.completionRecordPrefix.utf8),
-            let (ownerID, label) = Self.owner(bytes.dropFirst(Command.completionRecordPrefix.utf8.count))
-        {
-            self = .done(ownerID, label: label)
         } else if text == Self.readers {
             self = .sharedHolders(.share, [])
         } else if let count = Self.permits(in: text) {
@@ -77,16 +71,14 @@ package enum StoredValue: Hashable, Sendable {
         switch self {
         case .sharedHolders(_, let sharedHolders): sharedHolders.map { .lock($0.ownerID, label: $0.label) }
         case .reserved: []
-        case .lock, .done, .other: [self]
+        case .lock, .other: [self]
         }
     }
-
-    package var isCompletionRecord: Bool { if case .done = self { true } else { false } }
 
     /// The owner ID and the label of one holder; nil for shared holders, a reservation, and the value of another client.
     package var owner: (ownerID: OwnerID, label: String)? {
         switch self {
-        case .lock(let ownerID, let label), .done(let ownerID, let label): (ownerID, label)
+        case .lock(let ownerID, let label): (ownerID, label)
         case .sharedHolders, .reserved, .other: nil
         }
     }

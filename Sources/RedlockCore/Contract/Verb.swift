@@ -32,27 +32,6 @@ package enum KeptKey: Hashable, Sendable {
     case nothing
     /// The lock itself, for the rest of a minimum hold.
     case lock(milliseconds: Int64)
-    /// A completion record that says that the work is done. It is set also if the key is missing. A time of zero deletes the completion record
-    /// with our owner ID.
-    case completionRecord(milliseconds: Int64)
-
-    package var isCompletionRecord: Bool { if case .completionRecord = self { true } else { false } }
-
-    package var milliseconds: Int64 {
-        switch self {
-        case .nothing: 0
-        case .lock(let milliseconds), .completionRecord(let milliseconds): milliseconds
-        }
-    }
-
-    /// The same remains for another time.
-    package func lasting(_ milliseconds: Int64) -> KeptKey {
-        switch self {
-        case .nothing: .nothing
-        case .lock: .lock(milliseconds: milliseconds)
-        case .completionRecord: .completionRecord(milliseconds: milliseconds)
-        }
-    }
 }
 
 /// What is asked about a node or a key. It changes nothing, and gets the ``Answer`` of the same name.
@@ -63,4 +42,6 @@ package enum Question: Hashable, Sendable {
     case identity
     /// The holders of the key, its expiry, its fencing token and its subscribers.
     case key
+    /// The ``VersionedValue`` under the key, and its expiry. Its answer is `key` too.
+    case value
 }

@@ -43,6 +43,8 @@ package enum WaitQueue {
         package var order: Order
         /// For how long the node keeps the request in the queue, if it refuses it or deletes its key. With zero it leaves.
         package var milliseconds: Int32
+        /// The position of one of several names. While that name is held, the request waits in its queue only: see ``Reservation``.
+        package var awaitedName: UInt8?
 
         package init(order: Order = .last, milliseconds: Int32 = 0) {
             (self.order, self.milliseconds) = (order, milliseconds)

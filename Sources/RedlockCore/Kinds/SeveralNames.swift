@@ -1,17 +1,25 @@
 /// How long a request for several names keeps free ones reserved.
 ///
 /// It waits in the queue of each name, with one order. So a name that becomes free stays reserved for it, and it does not starve. But
-/// the holder of one name may wait for a reserved one, which is a deadlock. The rule: *once it has kept another waiter from such a
-/// name for a time, the request goes to the end of the queues, and the time doubles.* So every deadlock ends, and at last the request waits for long enough to get all names.
+/// a free name must not lie unused for as long as another one is held, and the holder of that may even wait for it. The rule: *after a
+/// time, the request waits only in the queue of a name that is held. When that name is free, it reserves all again, for twice as long.*
+/// So every deadlock ends, and at last the request reserves for long enough to get all names.
 struct Reservation: Sendable {
     private var since: Instant?
     private var limit = Limits.firstReservation
+    /// The position of the name that the request waits for; nil while it reserves all.
+    private(set) var awaitedName: UInt8?
 
-    /// Follows up a refusal. Returns whether the request goes to the end of the queues now.
-    mutating func mustGiveWay(after obstacles: Obstacles, at now: Instant) -> Bool {
-        since = obstacles.heldName?.blocksWaiter == true ? since ?? now : nil
-        guard let start = since, now - start >= limit else { return false }
-        (since, limit) = (nil, limit * 2)
+    /// Follows up a refusal. Returns whether the request gives up its reservations now.
+    mutating func update(heldName: UInt8?, at now: Instant) -> Bool {
+        guard heldName != awaitedName else { return false }
+        awaitedName = nil
+        let start = since ?? now
+        since = start
+        guard now - start >= limit else { return false }
+        awaitedName = heldName
+        since = nil
+        limit = limit * 2
         return true
     }
 }

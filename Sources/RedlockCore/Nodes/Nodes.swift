@@ -131,18 +131,23 @@ extension Nodes {
     }
     func owedReleases(of node: Int) -> Int { sessions[node].owedCount }
 
-    /// What the nodes' clocks read at this instant, as the time since 1970; nil if none was read lately. It is the median, so that
-    /// one wrong clock does not matter.
-    mutating func wallClock(at instant: Instant, _ batch: inout Batch) -> Nanoseconds? {
-        // A watched clock is read along with the votes anyway, whenever a sample is due.
-        for node in all where !batch.context.parameters.watchesClocks {
+    /// Reads the clocks that have not been read lately.
+    mutating func sampleClocks(_ batch: inout Batch) {
+        for node in all {
             if let sample = sessions[node].sampleForOrder(at: batch.context) {
                 batch.directives.append(.send(sample, to: node))
             }
         }
+    }
+
+    /// What the nodes' clocks read at this instant, as the time since 1970; nil if all readings are much older. It is the median, so that
+    /// one wrong clock does not matter.
+    mutating func wallClock(at instant: Instant, _ batch: inout Batch) -> Nanoseconds? {
+        // A watched clock is read along with the votes anyway, whenever a sample is due.
+        if !batch.context.parameters.watchesClocks { sampleClocks(&batch) }
         let offsets = all.compactMap { sessions[$0].clock.offset }.sorted()
         guard !offsets.isEmpty,
-            all.contains(where: { batch.now - sessions[$0].clock.answeredAt < ClockWatch.interval * 2 })
+            all.contains(where: { instant - sessions[$0].clock.answeredAt < ClockWatch.interval * 2 })
         else { return nil }
         return Nanoseconds(instant.nanoseconds + offsets[offsets.count / 2].count)
     }
@@ -371,7 +376,7 @@ extension Nodes {
             return nil
         case .verb(.release(.nothing)) where batch.policy.parameters.quarantines && answer.vote != .missing:
             sessions[node].remember(entry.order, batch)
-        case .verb, .requestHandOver, .note, .ask(.key):
+        case .verb, .requestHandOver, .write, .ask(.key), .ask(.value):
             break
         }
         if case .adminRequest = entry.purpose {

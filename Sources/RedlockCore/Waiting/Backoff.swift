@@ -41,7 +41,7 @@ extension LockMachine {
         become(.waiting(until: now < request.deadline ? min(instant, request.deadline) : instant))
     }
 
-    /// Reports the position of a request that waits for a holder. Returns whether it has to ask at once, to get an entry in the queues.
+    /// Reports the position of a request that waits for a holder. Returns whether it has to ask at once, to change its entries in the queues.
     private mutating func updateQueuePosition(after refusal: Refusal, _ nodes: inout Nodes, _ batch: inout Batch)
         -> Bool
     {
@@ -53,11 +53,8 @@ extension LockMachine {
         if exchange(&state.reportedAhead, with: refusal.waitersAhead) != refusal.waitersAhead {
             batch.report(.queued(id, behind: refusal.waitersAhead + 1))
         }
-        let givesWay = state.reservation.mustGiveWay(after: attempt.refusals.obstacles, at: batch.now)
-        if givesWay {
-            leaveQueues(on: nodes.all, &nodes, &batch)
-            (state.entry, state.arrival) = (WaitQueue.Entry(), batch.now)
-        }
+        let givesWay = state.reservation.update(heldName: attempt.refusals.obstacles.heldName, at: batch.now)
+        state.entry.awaitedName = state.reservation.awaitedName
         queue = state
         return givesWay
     }
@@ -76,17 +73,17 @@ extension LockMachine {
                 + Rules.splitDelay(
                     after: attempt.refusals.splits, roundTrip: now - attempt.start, atMost: fallback, random: random)
         }
-        guard attempt.refusals.notified.subtracting(attempt.tally.locked).isEmpty else { return now }
+        guard attempt.refusals.notified.intersection(attempt.tally.refused).isEmpty else { return now }
         attempt.refusals.awaitsNotification = true
         return min(attempt.refusals.obstacles.firstExpiry, now + Rules.fallbackDelay(fallback, random: random))
     }
 
     /// Takes the news that a node may be free. Returns whether to ask all nodes again.
     ///
-    /// It is no news if that node has granted the last attempt. Otherwise two waiters would wake each other by releasing their attempts.
+    /// It is news only if that node has refused the last attempt. Otherwise waiters would wake each other by releasing their attempts.
     mutating func notify(by node: Int) -> Bool {
         if isAcquiring { attempt.refusals.notified.insert(node) }
         return isUndecided && !isAcquiring && attempt.refusals.awaitsNotification
-            && !attempt.tally.locked.contains(node)
+            && attempt.tally.refused.contains(node)
     }
 }

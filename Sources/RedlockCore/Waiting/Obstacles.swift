@@ -12,8 +12,9 @@ struct Obstacles: Sendable {
     private(set) var waitersAhead = 0
     /// When the first of the obstacles expires.
     private(set) var firstExpiry = Instant.distantFuture
-    /// Of several names, the position of one that is held, and whether the request blocks a later waiter.
-    private(set) var heldName: (position: UInt8, blocksWaiter: Bool)?
+    /// Of several names, the position of a held one, from each node. Most nodes decide, because one may have a stale key.
+    private var heldNames: [UInt8] = []
+    var heldName: UInt8? { heldNames.mostCommon { $0 } }
     var freePermits = FreePermits()
 
     /// A key lives for whole milliseconds, and is gone after the last of them.
@@ -26,7 +27,7 @@ struct Obstacles: Sendable {
         if let remaining, remaining < .forever { firstExpiry = min(firstExpiry, now + remaining + Self.expiryMargin) }
         switch (obstacle, mode) {
         case (.waiter, _): return isKeptForWaiter = true
-        case (.name(let position, let blocksWaiter), .several): heldName = heldName ?? (position, blocksWaiter)
+        case (.name(let position), .several): heldNames.append(position)
         case (.permitTaken(let free), .permit(_, let count)) where free.count == count: freePermits.add(free)
         default: break
         }
@@ -50,7 +51,8 @@ struct Obstacles: Sendable {
     }
 
     func describe(in refusal: inout Refusal, _ quorum: Quorum) {
-        (refusal.waitersAhead, refusal.takenName) = (waitersAhead, heldName?.position)
+        refusal.waitersAhead = waitersAhead
+        refusal.takenName = heldName
         refusal.isReserved = isKeptForWaiter && !owners.contains { quorum.isMetInOneList(by: $0.nodes) }
     }
 }

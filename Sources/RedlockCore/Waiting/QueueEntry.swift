@@ -6,18 +6,23 @@
 struct QueueState: Sendable {
     /// What the commands of the last attempt say. The order is `last` until the nodes' clocks are known.
     var entry = WaitQueue.Entry()
-    /// The instant that gives the order.
-    var arrival: Instant
     var reservation = Reservation()
     /// The number of waiters ahead that was reported last.
     var reportedAhead: Int?
 }
 
 extension LockMachine {
+    /// Prepares the order of a request that has to wait behind others of its process. Its first attempt follows their release, and
+    /// must then come before the waiters of other processes that have arrived later.
+    mutating func prepareOrder(_ nodes: inout Nodes, _ batch: inout Batch) {
+        guard batch.policy.parameters.hasQueues, request.deadline > batch.now else { return }
+        queue = QueueState()
+        nodes.sampleClocks(&batch)
+    }
     /// Prepares the entry for an attempt that begins now.
     mutating func updateQueueEntry(_ nodes: inout Nodes, _ batch: inout Batch) {
-        var state = queue ?? QueueState(arrival: requestedAt)
-        if let arrival = nodes.wallClock(at: state.arrival, &batch) {
+        var state = queue ?? QueueState()
+        if let arrival = nodes.wallClock(at: requestedAt, &batch) {
             // After the nodes' clocks were set back, all later requests would come first.
             if state.entry.order.arrival > arrival + ClockWatch.interval {
                 leaveQueues(on: nodes.all, &nodes, &batch)

@@ -1,12 +1,13 @@
 /// Why an attempt was refused, and what follows from that for the request.
 ///
 /// The votes alone decide that an attempt is lost. What the nodes say beside them decides what the caller is told, and whether another
-/// attempt is of use: ``Obstacles`` tell a holder from split votes, and ``PermanentRefusals`` end the request.
+/// attempt is of use: ``Obstacles`` tell a holder from split votes, and another number of permits ends the request.
 struct RefusalDetails: Sendable {
     /// Whether a node that refuses says why. After a plain SET it does not.
     var areExplained = false
     var obstacles = Obstacles()
-    private(set) var permanent = PermanentRefusals()
+    /// The nodes on which the resource has another number of permits than the request names, and these numbers.
+    private var otherPermits = (nodes: NodeSet(), counts: [Int]())
     /// How many attempts in a row have found no holder, with this one once it has failed.
     fileprivate(set) var splits: UInt8 = 0
     /// The nodes that have notified the request while they were being asked.
@@ -22,23 +23,25 @@ struct RefusalDetails: Sendable {
 
     /// Records why a node refused. An obstacle that does not fit the mode counts as a holder.
     mutating func record(_ answer: Answer, of node: Int, _ mode: Mode, at now: Instant) {
-        guard areExplained, case .refused(let obstacle, let remaining, _, _) = answer else { return }
-        switch (obstacle, mode) {
-        case (.done, .once): permanent.add(.alreadyDone, of: node, doneFor: max(remaining ?? .zero, .milliseconds(1)))
-        case (.otherPermits(let count), .permit): permanent.add(.otherPermits(count), of: node, doneFor: nil)
-        default: obstacles.add(answer, of: node, mode, at: now)
+        guard areExplained, case .refused(let obstacle, _, _, _) = answer else { return }
+        guard case (.otherPermits(let count), .permit) = (obstacle, mode) else {
+            return obstacles.add(answer, of: node, mode, at: now)
         }
+        otherPermits.nodes.insert(node)
+        otherPermits.counts.append(count)
     }
 
-    /// Why an attempt is lost; nil while missing votes can still confirm a permanent refusal, or show a holder.
+    /// Why an attempt is lost; nil while missing votes can still confirm another number of permits, or show a holder.
     func reason(_ tally: Tally, _ grants: GrantQuorum) -> Refusal.Reason? {
         let quorum = grants.majority
-        if !permanent.nodes.isEmpty {
-            guard permanent.areConfirmed(quorum) || tally.isComplete else { return nil }
-            if let reason = permanent.verdict(tally, quorum) { return reason }
+        // One broken node must not end the request, so more nodes must say so than are allowed to fail.
+        if let count = otherPermits.counts.mostCommon(by: { $0 }) {
+            let isConfirmed = quorum.isOutOfReach(without: otherPermits.nodes)
+            guard tally.isComplete || isConfirmed && Set(otherPermits.counts).count == 1 else { return nil }
+            if isConfirmed { return .otherPermits(count) }
         }
         // It is an outage, and not contention, if a quorum is out of reach whatever the others say.
-        guard !grants.isOutOfReach(without: tally.failed.union(permanent.nodes)) else { return .unavailable }
+        guard !grants.isOutOfReach(without: tally.failed.union(otherPermits.nodes)) else { return .unavailable }
         let mayShowHolder =
             areExplained && !obstacles.haveQuorum(quorum) && obstacles.haveQuorum(quorum, with: tally.pending)
         return mayShowHolder ? nil : .heldByAnother
@@ -64,7 +67,7 @@ extension LockMachine {
         .Reason?
     {
         switch reason {
-        case .alreadyDone, .otherPermits: reason
+        case .otherPermits: reason
         default: request.endsIfDenied && context.policy.quorum.isOutOfReach(without: nodes.denied) ? .denied : nil
         }
     }

@@ -4,25 +4,25 @@ extension Script {
     /// Acquires the exclusive locks of one name or several, all or none, unless a waiter comes first.
     ///
     /// - KEYS: the names; their wait queues; with a fencing token, their counters and the low-water mark.
-    /// - ARGV: 1 to 5 of ``queueHelpers``; the TTL in ms; optionally the fencing token that is proposed.
-    /// - Returns `OK`; `{'low', highest}` if the locks are set but the fencing token is too low; or a refusal. Its reason is `held`, `done`,
-    ///   `waiter`, or for several names `name`, with the index of a held one and 1 if the request keeps a later
-    ///   waiter from a name that nobody holds exclusively.
+    /// - ARGV: 1 to 5 of ``queueHelpers``; the TTL in ms; the index of the awaited name, from 1, or 0 for none; optionally the fencing
+    ///   token that is proposed.
+    /// - Returns `OK`; `{'low', highest}` if the locks are set but the fencing token is too low; or a refusal. Its reason is `held`,
+    ///   `waiter`, or for several names `name`, with the position of a held one: the awaited one, or else the first.
     package static let acquire = Script(
         """
         \(keyHelpers)
         \(queueHelpers)
         \(fencingHelpers)
-        local ttl, proposal = ARGV[6], ARGV[7]
+        local ttl, awaited, proposal = ARGV[6], tonumber(ARGV[7]), ARGV[8]
         local count = proposal and (#KEYS - 1) / 3 or #KEYS / 2
-
-        local function isShared(value)
-            return value == '\(StoredValue.readers)' or string.find(value, '^\(StoredValue.permitsPrefix)')
-        end
 
         local function refuse(reason, index, value, ...)
             for name = 1, count do
-                join(KEYS[count + name])
+                if reason == 'name' and index == awaited and name ~= awaited then
+                    leave(KEYS[count + name])
+                else
+                    join(KEYS[count + name])
+                end
                 serveHead(KEYS[name], KEYS[count + name], false)
             end
             return {reason, redis.call('PTTL', KEYS[index]), ownerOf(value), countAhead(KEYS[count + index]), ...}
@@ -30,20 +30,14 @@ extension Script {
 
         checkMemory(KEYS[1])
         local heldIndex, heldValue
-        local blocksWaiter = false
-        for index = count, 1, -1 do
+        for index = 1, count do
             local value = readKey(KEYS[index])
-            if value then
+            if value and (not heldIndex or index == awaited) then
                 heldIndex, heldValue = index, value
-            end
-            if count > 1 and (not value or isShared(value)) and countBehind(KEYS[count + index]) > 0 then
-                blocksWaiter = true
             end
         end
         if heldIndex and count > 1 then
-            return refuse('name', heldIndex, heldValue, heldIndex - 1, blocksWaiter and 1 or 0)
-        elseif heldIndex and string.find(heldValue, '^\(Command.completionRecordPrefix)') then
-            return {'done', redis.call('PTTL', KEYS[1]), '', 0}
+            return refuse('name', heldIndex, heldValue, heldIndex - 1)
         elseif heldIndex then
             return refuse('held', 1, heldValue)
         end
@@ -134,30 +128,17 @@ extension Script {
         return 1
         """)
 
-    /// Releases a lock, and leaves its key for a time: for a minimum hold, or as the record that the work is done.
+    /// Releases a lock, and leaves its key for the rest of a minimum hold.
     ///
     /// - KEYS: the name.
-    /// - ARGV: the owner ID; the time in ms, or 0 to delete our record; `done` to leave the record, also if the key is missing.
+    /// - ARGV: the owner ID; the time in ms.
     /// - Returns 1 if the key is what our lock leaves, -1 if it is another client's, and 0 if there is none.
     package static let leave = Script(
         """
         \(keyHelpers)
-        local key, owner, time = KEYS[1], ARGV[1], ARGV[2]
-        local record = ARGV[3] and '\(Command.completionRecordPrefix)' .. string.reverse(owner)
-        local value = readKey(key)
-        local isRecorded = value and record and string.sub(value, 1, #record) == record
-        if time == '0' then
-            return isRecorded and redis.call('DEL', key) or 0
-        elseif value and ownerOf(value) ~= owner then
-            return isRecorded and 1 or -1
-        elseif not record then
-            return value and redis.call('PEXPIRE', key, time) or 0
-        end
-        local label = string.sub(value or '', \(OwnerID.digits + 1))
-        redis.call('SET', key, record .. label, 'PX', time)
-        -- No waiter has a reason to go on waiting.
-        redis.pcall('PUBLISH', '\(Channel.prefix)' .. key, '\(String(decoding: Channel.Message.free.payload, as: UTF8.self))')
-        return 1
+        \(ownershipHelpers)
+        local state = ownership(1)
+        return state == 1 and redis.call('PEXPIRE', KEYS[1], ARGV[2]) or state
         """)
 
     /// Defines the functions for keys that are to be ours. It needs ``keyHelpers``, and the owner ID in `ARGV[1]`.

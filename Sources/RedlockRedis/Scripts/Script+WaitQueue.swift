@@ -45,10 +45,6 @@ extension Script {
             return waiterAt(queue, 0, beforeRequest) and onQueue('ZLEXCOUNT', queue, '-', beforeRequest) or 0
         end
 
-        local function countBehind(queue)
-            return onQueue('ZLEXCOUNT', queue, beforeRequest .. 'z', '+') or 0
-        end
-
         local function leave(queue)
             onQueue('ZREMRANGEBYLEX', queue, '[' .. request.order, beforeRequest .. 'z')
         end

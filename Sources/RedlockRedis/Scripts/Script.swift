@@ -49,6 +49,22 @@ extension Script {
         return 1
         """)
 
+    /// Stores a ``VersionedValue``, unless the key has that version or a higher one.
+    ///
+    /// - KEYS: the value.
+    /// - ARGV: the version; the stored form; optionally its lifetime in ms.
+    /// - Returns `OK`.
+    package static let write = Script(
+        """
+        local version = tonumber(string.match(redis.call('GET', KEYS[1]) or '', '^%d+') or '0')
+        if version >= tonumber(ARGV[1]) then
+            return redis.status_reply('OK')
+        elseif ARGV[3] then
+            return redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3])
+        end
+        return redis.call('SET', KEYS[1], ARGV[2])
+        """)
+
     /// Reads what is beside a key, and changes nothing.
     ///
     /// - KEYS: the lock, its wait queue, its shared holders.

@@ -12,12 +12,9 @@ package struct Partition: Hashable, Sendable {
 
     package init(_ index: Int = 0, of count: Int = 1) { (self.index, self.count) = (index, count) }
 
-    /// The partition of a key: its hash slot modulo the count. So keys with the same `{tag}` share a partition, and
-    /// so do the scheduled runs of a job, because what follows an `@` does not count.
+    /// The partition of a key: its hash slot modulo the count. So keys with the same `{tag}` share a partition.
     package init(ofKey key: [UInt8], count: Int) {
-        self.init(
-            HashSlot.of(HashSlot.tag(of: key) == nil ? Array(key.prefix { $0 != Command.runSeparator }) : key) % count,
-            of: count)
+        self.init(HashSlot.of(key) % count, of: count)
     }
 
     package static func all(_ count: Int) -> [Partition] { (0..<count).map { Partition($0, of: count) } }

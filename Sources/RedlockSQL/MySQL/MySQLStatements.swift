@@ -45,7 +45,7 @@ enum MySQLStatements {
             token VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
             expires DATETIME(6) NOT NULL,
             number BIGINT NOT NULL DEFAULT 0,
-            holder VARCHAR(128) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
+            holder VARCHAR(\(Limits.valueBytes)) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
         ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC;
         INSERT INTO redlock (resource, token, expires) VALUES ('', '\(SQLServer.tableVersion)', '1970-01-01');
         """
@@ -95,6 +95,14 @@ enum MySQLStatements {
         case .free(let key, let ownerID):
             // A DELETE would cause deadlocks with clients that insert the same key.
             ["\(freeing) WHERE \(own(key, ownerID))"]
+        case .write(let key, let value, let milliseconds):
+            [
+                "\(insert) VALUES (\(literal(key)), '', '1970-01-01', '') ON DUPLICATE KEY UPDATE token = token",
+                """
+                UPDATE redlock SET token = '\(value.paddedVersion)', expires = \(end(milliseconds)), holder = \(literal(value.text.utf8))
+                WHERE resource = \(literal(key)) AND (token < '\(value.paddedVersion)' OR expires <= UTC_TIMESTAMP(6))
+                """,
+            ]
         case .holder(let key):
             [
                 """

@@ -50,6 +50,11 @@ extension SQLStatement {
                 array { String(PostgreSQLChannel($0.key).number) },
             ]
             return [.prepared(.together, parameters)]
+        case .write(let key, let value, let milliseconds):
+            return [
+                .prepared(
+                    .write, [.bytes(key), .text(value.paddedVersion), .text(String(milliseconds)), .text(value.text)])
+            ]
         case .holder(let key): return [.prepared(.holder, [.bytes(key)])]
         case .number(let key): return [.prepared(.number, [.bytes(key)])]
         case .subscribers(let key):

@@ -17,6 +17,7 @@ struct PostgreSQLStatements {
         case clear
         case free
         case together
+        case write
         case holder
         case number
         case subscribers
@@ -69,6 +70,13 @@ struct PostgreSQLStatements {
             changeOwn(Self.freed, if: "true") + "TABLE changed"
         case .free:
             changeOwn(Self.freed) + "SELECT \(PostgreSQLChannel.notification(name: "$3", number: "$4")) FROM changed"
+        case .write:
+            """
+            INSERT INTO \(table) AS stored (resource, token, expires, holder)
+            VALUES ($1::bytea, $2::text, \(end("$3::bigint")), $4::text)
+            ON CONFLICT (resource) DO UPDATE SET token = excluded.token, expires = excluded.expires, holder = excluded.holder
+            WHERE stored.token < excluded.token COLLATE "C" OR stored.expires <= clock_timestamp()
+            """
         case .holder:
             """
             SELECT rtrim(token || ' ' || holder), ceil(extract(epoch FROM expires - clock_timestamp()) * 1000)::bigint

@@ -19,10 +19,10 @@ extension Answer {
         case .failed(let error): return "failed(\(error.kind))"
         case .clock: return "clock"
         case .key(let report):
+            if let value = report.value.flatMap(VersionedValue.init) { return "value(\(value.stored))" }
             let form =
                 if case .sharedHolders(let want, _) = report.value { "rows of \(want)" } else {
-                    report.value?.isCompletionRecord == true
-                        ? "completion record" : report.value == .reserved ? "reserved" : "lock"
+                    report.value == .reserved ? "reserved" : "lock"
                 }
             let ownerIDs = (report.value?.holders ?? []).map { $0.owner?.ownerID.description ?? "" }.sorted()
             let waiters = report.waiters.map { "\($0.order) \($0.want)" }

@@ -53,7 +53,7 @@ struct Story {
             command.mode == .several
             ? model.execute(command, on: resources, at: wall.count)
             : model.execute(command, on: resources[0], at: wall.count)
-        if case .key(var report) = answer {
+        if case .key(var report) = answer, command.operation == .ask(.key) {
             report.subscribers = resources == [0] ? 1 : 0
             answer = .key(report)
         }
@@ -68,12 +68,22 @@ extension Story {
     mutating func nextCommand(_ random: inout SplitMix64) -> Command {
         let ttl: Int64 = random.choose(store.hasWallClock ? [2_000, 5_000, 20_000, 600_000] : [5_000, 600_000])
         let number = Int64.random(in: 1...12, using: &random)
-        let choice = Int.random(in: 0..<20, using: &random)
+        let choice = Int.random(in: 0..<23, using: &random)
+        guard choice < 20 else { return commandForValue(version: number, &random) }
         guard choice >= 3 else { return Command(asking: .key, key: random.choose(names)) }
         var command = takes.isEmpty || choice < 10 ? take(ttl, number, &random) : followUp(ttl, number, &random)
         if Bool.random(using: &random) { command.scriptMode = .source }
         if command.isAcquire || command.verb == .release() { command.entry = entry(&random) }
+        if command.mode == .several { command.entry?.awaitedName = random.choose([nil, 0, 1]) }
         return command
+    }
+
+    private func commandForValue(version: Int64, _ random: inout SplitMix64) -> Command {
+        let key = names[0] + ":value".utf8
+        guard Bool.random(using: &random) else { return Command(asking: .value, key: key) }
+        let text = random.choose([#"{"a":'\%'}"#, "b", String(repeating: "c", count: Limits.valueBytes)])
+        let value = VersionedValue(version: version, text: text)
+        return Command(.write(value, milliseconds: random.choose([nil, 86_400_000])), key: key, ownerID: .anonymous)
     }
 
     /// A command for most names, with long shared holders of one kind. Most owner IDs are those of the holders.
@@ -116,7 +126,7 @@ extension Story {
     /// An acquire has a fresh owner ID, as each attempt has.
     private mutating func take(_ ttl: Int64, _ number: Int64, _ random: inout SplitMix64) -> Command {
         let others: [Mode] = [
-            .once, .once, .shared, .shared, .permit(0, of: 2), .permit(1, of: 2), .permit(1, of: 3), .several, .several,
+            .shared, .shared, .permit(0, of: 2), .permit(1, of: 2), .permit(1, of: 3), .several, .several,
         ]
         let mode = random.choose(others + Array(repeating: .exclusive, count: store.hasAllModes ? 5 : 60))
         let ways: [Verb.Acquisition] = [.contended, .numbered(number), .plain]
@@ -140,12 +150,7 @@ extension Story {
         var verbs: [Verb] = [.extend(milliseconds: ttl), .extend(milliseconds: ttl), .repair(milliseconds: ttl)]
         verbs += Array(repeating: .release(), count: 4)
         if take.mode == .exclusive || take.mode == .several { verbs += [.raise(to: number), .raise(to: number)] }
-        if take.mode == .exclusive || take.mode == .once {
-            let keptKey: [KeptKey] = [
-                .lock(milliseconds: ttl), .completionRecord(milliseconds: ttl), .completionRecord(milliseconds: 0),
-            ]
-            verbs += keptKey.map { .release(keeping: $0) }
-        }
+        if take.mode == .exclusive { verbs.append(.release(keeping: .lock(milliseconds: ttl))) }
         let operation = random.choose(
             verbs.map { .verb($0) } + (take.mode == .exclusive ? [Command.Operation.requestHandOver] : []))
         return Command(

@@ -48,12 +48,12 @@ extension NodeSession {
 
     /// Whether a node in doubt is sent the order although its grant would not count.
     ///
-    /// Renewals are sent, because the holder has to know if its key is gone. People may ask what a node has at any time. A node that
+    /// Renewals are sent, because the holder has to know if its key is gone. Commands that grant nothing are always sent. A node that
     /// lost only a key of ours is given it again, so that no other client gets it there. But a node that lost its data gets no
     /// repair: the next renewal would count that key, although the node may have forgotten its grant to another client.
     func isSentInDoubt(_ order: Order, at now: Instant, _ policy: Policy) -> Bool {
         guard alias == nil else { return false }
-        if order.isRenewal || order.command.operation == .ask(.key) { return true }
+        if order.isRenewal || order.command.verb == nil { return true }
         guard order.command.isRepair, case .keyGone = distrust?.reason else { return false }
         return memory.loss.quarantineEnd(for: order.workload, policy) <= now
     }

@@ -16,21 +16,12 @@ package struct DueTimes: Hashable, Sendable {
         self.next = next
     }
 
+    /// How long before its time a run may be taken, in milliseconds.
+    package static let clockSkew: Int64 = 10_000
+
     /// Whether a job that starts now is the run of the next time, and not a late run of the last one.
     ///
-    /// A run that takes the next time cancels it on all machines. So it does that only if this machine's clock may be behind by
-    /// the difference.
-    ///
-    /// - Parameter skew: By how much the clock may be behind. At most half of the time between the two counts. Nil for
-    ///   ``Limits/clockSkew``, and at most a tenth.
-    package func startsEarly(at now: Int64, skew: Int64?) -> Bool {
-        let gap = next - last
-        let allowed = skew ?? min(Limits.clockSkew.millisecondsRoundedUp, gap / 10)
-        return next - now <= min(allowed, gap / 2)
-    }
-}
-
-extension Limits {
-    /// How long before its time a run may be taken, by default.
-    package static let clockSkew = Nanoseconds.seconds(10)
+    /// A start that takes the next run cancels it on all machines. So it does that only if this machine's clock may be behind by
+    /// the difference: by ``clockSkew``, and by at most a tenth of the period.
+    package func startsEarly(at now: Int64) -> Bool { next - now <= min(Self.clockSkew, (next - last) / 10) }
 }

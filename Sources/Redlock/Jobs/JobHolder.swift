@@ -1,0 +1,128 @@
+internal import RedlockCore
+internal import RedlockIO
+package import RedlockJobs
+
+/// The shell of a `JobMachine`: it asks the nodes for the machine, and reports what the machine has decided.
+package struct JobHolder<Held: Lease>: Sendable {
+    /// The pause before the nodes are asked for the record again.
+    private static var retryInterval: Nanoseconds { .milliseconds(200) }
+
+    package let lease: Held
+    private var machine: JobMachine
+    private var redlock: Redlock { lease.redlock }
+    private var clock: MonotonicClock { lease.driver.clock }
+
+    /// - Parameter now: Milliseconds since 1970.
+    init(_ lease: Held, for request: JobRequest, at now: Int64) {
+        let redlock = lease.redlock
+        let holder = RunAttempt.Holder(name: redlock.configuration.holder.identity.label, lease: lease.id)
+        self.lease = lease
+        machine = JobMachine(request.rules, lock: request.key, holder: holder, quorum: redlock.majority, at: now)
+    }
+
+    /// Reads the record, and stores the beginning of an attempt if one is due.
+    ///
+    /// - Returns: Nil if the lease has ended before that.
+    /// - Throws: `CancellationError`, or `unavailable` if the nodes have not done it within one TTL.
+    mutating func begin() async throws -> RunStart<Held>? {
+        let deadline = clock.now() + lease.ttl
+        while await lease.isValidAfterCheck() {
+            switch await askNodes() {
+            case .work(let attempt):
+                reportFindings()
+                report(attempt)
+                return .begun(attempt, self)
+            case .decline(let reason):
+                reportFindings()
+                return .declined(reason)
+            case .retry(let votes):
+                guard clock.now() < deadline else {
+                    throw error(.unavailable, "too few nodes could read and write the job's record", votes: votes)
+                }
+                try WaitScope.check()
+                await pause()
+            case .askNodes, .release: break
+            }
+        }
+        return nil
+    }
+
+    /// Stores and reports the outcome of the attempt, and releases the lock. Neither a cancellation nor a shutdown stops it.
+    ///
+    /// - Throws: `notRemembered` if no quorum has stored a success within one TTL; `lost` if it is stored, but the lock had
+    ///   been lost, so that another holder may have worked beside this one.
+    package consuming func finish(_ outcome: RunAttempt.Outcome) async throws(RedlockError) {
+        let attempt = machine.finish(outcome, at: clock.wallMilliseconds)
+        // An attempt without an outcome counts as failed, so only a success is worth waiting for.
+        let votes = await storeOutcome(within: outcome == .succeeded ? lease.ttl : .zero)
+        var failure: RedlockError?
+        if outcome == .succeeded, let votes {
+            let message =
+                "the run has succeeded, but too few nodes have recorded that: another process may run it again"
+            failure = error(.notRemembered, message, votes: votes)
+        }
+        report(attempt, error: failure)
+        await lease.release()
+        if let failure { throw failure }
+        if outcome == .succeeded, let loss = lease.loss, loss.code == .lost { throw loss }
+    }
+
+    /// Returns nil if a quorum has stored it, and otherwise the last votes.
+    private mutating func storeOutcome(within time: Nanoseconds) async -> [Vote]? {
+        let deadline = clock.now() + time
+        while case .retry(let votes) = await askNodes() {
+            // A shutdown releases a lease that has expired, and then closes the connections.
+            guard clock.now() < deadline, !lease.state.releaseBegun else { return votes }
+            await pause()
+        }
+        return nil
+    }
+
+    private mutating func askNodes() async -> JobMachine.Action {
+        machine.receive(await lease.driver.adminRequest(machine.nodeRequest))
+    }
+
+    private func pause() async {
+        await Pause(until: clock.now() + Self.retryInterval, isInterruptible: false).wait(on: lease.driver)
+    }
+
+    private func error(_ code: RedlockError.Code, _ message: String, votes: [Vote]) -> RedlockError {
+        RedlockError(code, message, resource: lease.resource, votes: lease.driver.votes(votes))
+    }
+}
+
+// MARK: - Events
+
+extension JobHolder {
+    private func reportFindings() {
+        if let abandoned = machine.abandoned { report(abandoned) }
+        guard let skipped = machine.skipped else { return }
+        var event = Redlock.Event(kind: .runSkipped)
+        event.resource = lease.resource
+        event.run = ScheduledRun.name(at: skipped.lowerBound)
+        event.reason =
+            "it was not done in time; the schedule continues with \(ScheduledRun.name(at: skipped.upperBound))"
+        lease.driver.observe(event)
+    }
+
+    private func report(_ attempt: RunAttempt, error: RedlockError? = nil) {
+        var event: Redlock.Event
+        switch attempt.outcome {
+        case nil: event = Redlock.Event(kind: .runStarted)
+        case .interrupted: event = Redlock.Event(kind: .runInterrupted)
+        case .succeeded:
+            event = Redlock.Event(kind: .runSucceeded)
+            event.code = error?.code
+            event.reason = error?.message ?? ""
+        case .failed(let reason, _):
+            event = Redlock.Event(kind: .runFailed)
+            event.reason = reason
+            if attempt.number >= machine.request.attempts { event.code = .attemptsExhausted }
+        }
+        event.resource = lease.resource
+        event.run = attempt.run.name
+        event.attempt = attempt.number
+        event.lease = attempt.holder.lease
+        lease.driver.observe(event)
+    }
+}

@@ -1,0 +1,57 @@
+internal import RedlockCore
+internal import RedlockJobs
+
+/// The checked arguments of `once`, of `runOnSchedule`, or of the command.
+package struct JobRequest: Sendable {
+    let resource: Resource
+    /// The key of the job's lock.
+    let key: [UInt8]
+    let ttl: Duration
+    let timeLimit: Duration?
+    var rules: RunRequest
+    /// With a schedule, the request moves on to the run that supersedes its own.
+    private let timetable: Timetable?
+
+    package var run: ScheduledRun { ScheduledRun(rules.run) }
+
+    /// - Throws: ``RedlockError`` with the code `invalidArgument`.
+    package init(
+        _ resource: Resource, run: ScheduledRun, of timetable: Timetable? = nil, ttl: Duration, memory: Duration,
+        policy: JobPolicy, configuration: Redlock.Configuration
+    ) throws(RedlockError) {
+        func invalid(_ problem: String) -> RedlockError { RedlockError(.invalidArgument, problem, resource: resource) }
+        key = try configuration.key(of: resource)
+        try configuration.checkTTL(ttl, resource)
+        if let problem = policy.problem { throw invalid(problem) }
+        guard JobPolicy.timeLimits.contains(memory) else {
+            throw invalid("the run is to be remembered for \(memory); it must be from 1 second to 366 days")
+        }
+        guard (1...Run.nameBytes).contains(run.name.utf8.count) else {
+            throw invalid("the name of the run has \(run.name.utf8.count) bytes; it must have 1 to \(Run.nameBytes)")
+        }
+        guard key.count <= RecordKey.lockBytes else {
+            throw invalid(
+                "the name of the job has \(key.count) bytes with its prefix; at most \(RecordKey.lockBytes) are allowed"
+            )
+        }
+        self.resource = resource
+        self.ttl = ttl
+        self.timetable = timetable
+        timeLimit = policy.timeLimit
+        rules = RunRequest(
+            run.run, attempts: policy.attempts, retryDelay: policy.retryDelay.millisecondsRoundedUp,
+            memory: memory.millisecondsRoundedUp)
+        rules.startingDeadline = policy.startingDeadline?.millisecondsRoundedUp
+    }
+
+    /// - Parameter now: Milliseconds since 1970.
+    mutating func moveOnIfSuperseded(at now: Int64) {
+        guard let next = rules.run.times?.next, now >= next, let run = try? timetable?.run(at: now) else { return }
+        rules.run = run.run
+    }
+
+}
+
+extension Duration {
+    var millisecondsRoundedUp: Int64 { Nanoseconds(self).millisecondsRoundedUp }
+}

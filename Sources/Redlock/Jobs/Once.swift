@@ -1,0 +1,91 @@
+internal import RedlockCore
+internal import RedlockJobs
+
+extension Redlock {
+    /// Runs `body` under the job's lock, unless this run has succeeded already, in any process.
+    ///
+    /// ```swift
+    /// try await redlock.once("migration", run: ScheduledRun("v42"), waitingUpTo: .seconds(600)) { _ in try await migrate() }
+    /// ```
+    ///
+    /// The lock is the job's name. So all runs of the job exclude each other, and a plain lock of that name.
+    ///
+    /// A call makes at most one attempt. That fails if `body` throws, exceeds the time limit or loses the lock, or if its process dies. The
+    /// next call then tries again, after the pause of the `policy`, even if that is longer than `wait`. If `body` is cancelled by its caller
+    /// or by a shutdown, the run has neither succeeded nor failed, and the next call begins at once.
+    ///
+    /// - Parameters:
+    ///   - resource: The name of the job: at most 512 bytes with the key prefix.
+    ///   - kind: `.exclusive` or `.fenced`.
+    ///   - run: Which run of the job it is.
+    ///   - ttl: How long the lock outlives a process that dies: 10 ms to 24 hours. Default 30 s.
+    ///   - wait: How long to wait while another process holds the lock, to take over if it fails. Default zero.
+    ///   - memory: For how long the nodes remember the run after its last attempt: 1 s to 366 days. Default: one day. The run of a
+    ///     schedule is remembered at least until the next one is due, and the job's last success until there is another.
+    ///   - policy: The number of attempts, and their limits.
+    ///   - isolation: The actor that `body` runs on. Default: the caller's.
+    ///   - body: The work. It must heed cancellation. The first 200 bytes of the description of its error are stored on the nodes.
+    /// - Returns: The value that `body` returned; nil if the run had succeeded before, or is skipped because it is too late for it.
+    /// - Throws: The same as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``; `CancellationError` if `body` returned after its caller was
+    ///   cancelled; or ``RedlockError`` with the code `timeLimitExceeded`, `attemptsExhausted`, or `notRemembered` if no quorum has stored the success within one TTL.
+    @discardableResult
+    public func once<Held, Value>(
+        _ resource: some ResourceConvertible, _ kind: LockKind<Held>, run: ScheduledRun,
+        ttl: Duration = Redlock.defaultTTL, waitingUpTo wait: Duration = .zero,
+        rememberedFor memory: Duration = .seconds(86_400), policy: JobPolicy = JobPolicy(),
+        isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<Held>) async throws -> Value
+    ) async throws -> Value? {
+        var request = try JobRequest(
+            resource.lockResource, run: run, ttl: ttl, memory: memory, policy: policy, configuration: configuration)
+        var wait = self.wait(upTo: wait)
+        switch try await beginRun(&request, kind, &wait) {
+        case .begun(let attempt, let holder):
+            return try await work(on: attempt, as: holder, timeLimit: policy.timeLimit, isolation: isolation, body)
+                .result.get()
+        case .declined(.gaveUp(let last)): throw RedlockError(attemptsExhaustedBy: last, of: request.resource)
+        case .declined: return nil
+        }
+    }
+
+    /// Runs the body of an attempt that has begun, stores its outcome, and releases the lock.
+    func work<Held, Value>(
+        on attempt: RunAttempt, as holder: JobHolder<Held>, timeLimit: Duration?, isolation: isolated (any Actor)?,
+        _ body: (JobRun<Held>) async throws -> Value
+    ) async -> (outcome: RunAttempt.Outcome, result: Result<Value, any Error>) {
+        let lease = holder.lease
+        let run = JobRun(
+            name: attempt.run.name, dueTime: ScheduledRun(attempt.run).dueTime, attempt: attempt.number, lease: lease)
+        let timer = timeLimit.map(lease.stop(after:))
+        let ended = await execute(under: lease, isolation: isolation) {
+            let value = try await body(run)
+            // A body that was asked to stop, or has checked its lease, may have stopped half-way.
+            try Task.checkCancellation()
+            guard lease.isValid else { throw lease.endedEarly }
+            return value
+        }
+        if let timer { lease.driver.post(.cancelPause(timer)) }
+        var result = ended ?? .failure(lease.endedEarly)
+        var outcome = RunAttempt.Outcome.succeeded
+        if case .failure(let error) = result {
+            let loss = await lease.lossOrLapse()
+            let wasStopped = loss.map { $0.code == .shutDown } ?? Task.isCancelled
+            outcome = wasStopped ? .interrupted : .failed(reason: loss?.message ?? "\(error)")
+            result = .failure(loss ?? error)
+        }
+        do { try await holder.finish(outcome) } catch { result = .failure(error) }
+        return (outcome, result)
+    }
+}
+
+extension Lease {
+    fileprivate var endedEarly: RedlockError {
+        RedlockError(.lost, "the lease ended before the work did", resource: resource)
+    }
+    /// Starts a timer that tells the holder to stop. The lease is still renewed.
+    fileprivate func stop(after limit: Duration) -> Pause {
+        let reason = RedlockError(.timeLimitExceeded, "time limit of \(limit) exceeded", resource: resource)
+        let timer = Pause(until: driver.clock.now() + Nanoseconds(limit)) { [state] in state.stepDown(reason) }
+        driver.post(.pause(timer))
+        return timer
+    }
+}

@@ -1,0 +1,89 @@
+package import RedlockCore
+package import RedlockJobs
+internal import RedlockPlatform
+
+// How a process gets to work on a run. The library's jobs and the command share it.
+
+package enum RunStart<Held: Lease>: Sendable {
+    /// Do the work, and call ``JobHolder/finish(_:)``.
+    case begun(RunAttempt, JobHolder<Held>)
+    /// The lock is released.
+    case declined(RunRequest.Reason)
+}
+
+extension Redlock {
+    /// Waits for the job's lock and for the pause after a failure, and begins an attempt if one is due.
+    ///
+    /// A success is believed without the lock, so that a run which is done does not wait for another one.
+    package func beginRun<Held>(_ request: inout JobRequest, _ kind: LockKind<Held>, _ wait: inout Wait) async throws
+        -> RunStart<Held>
+    {
+        guard kind.isExclusive else {
+            throw RedlockError(
+                .invalidArgument, "a job has one holder: use .exclusive or .fenced", resource: request.resource)
+        }
+        while await !hasSucceeded(request) {
+            do {
+                let start: RunStart<Held> = try await decideUnderLock(&request, &wait)
+                guard case .declined(.pausing(let milliseconds)) = start else { return start }
+                var event = Event(kind: .runDelayed)
+                event.resource = request.resource
+                event.run = request.run.name
+                event.remaining = .milliseconds(milliseconds)
+                driver.observe(event)
+                await Pause(until: driver.clock.now() + .milliseconds(milliseconds)).wait(on: driver)
+            } catch let error as RedlockError where error.code == .heldByAnother {
+                guard await hasSucceeded(request) else { throw error }
+            }
+        }
+        return .declined(.done)
+    }
+
+    private func decideUnderLock<Held>(_ request: inout JobRequest, _ wait: inout Wait) async throws -> RunStart<Held> {
+        while true {
+            let lease = try await acquire(
+                request.resource, LockKind<Held>.job, ttl: request.ttl, &wait, renewal: .scoped)
+            let now = driver.clock.wallMilliseconds
+            request.moveOnIfSuperseded(at: now)
+            var holder = JobHolder(lease, for: request, at: now)
+            let start: RunStart<Held>?
+            do { start = try await holder.begin() } catch {
+                await lease.release()
+                throw error
+            }
+            if case .declined = start { await lease.release() }
+            if let start { return start }
+            try await giveUp(lease, &wait)
+        }
+    }
+
+    /// Whether the nodes that answer know of a success of the run. Nodes that have lost its record get it again.
+    private func hasSucceeded(_ request: JobRequest) async -> Bool {
+        let key = RecordKey.run(request.run.name, of: request.key)
+        let reading = await readRecord(under: key, of: request.key, endsAtQuorum: true)
+        if !reading.writeBacks.isEmpty {
+            driver(for: request.key).post(.adminRequest(.send(reading.writeBacks), Answering()))
+        }
+        return reading.records[0].latest?.outcome == .succeeded
+    }
+
+    /// Reads a record of the job whose lock has the key `lock`.
+    package func readRecord(under key: [UInt8], of lock: [UInt8], endsAtQuorum: Bool = false) async -> RecordReading {
+        var request = RecordReading.request(for: [key])
+        request.endsAtQuorum = endsAtQuorum
+        return RecordReading(of: [key], from: await ask(request, inPartitionOf: lock))
+    }
+
+    package var majority: Quorum { Quorum(nodes: nodes.count, lists: lists) }
+}
+
+extension RedlockError {
+    /// - Parameter last: The last attempt, which has failed.
+    package init(attemptsExhaustedBy last: RunAttempt, of resource: Resource) {
+        let reason = if case .failed(let reason, _) = last.outcome { reason } else { "" }
+        let message =
+            "run '\(last.run.name.printable)' has failed in its last attempt, number \(last.number): \(reason.excerpt()). "
+            + "To try again, set JobPolicy.attempts to \(last.number + 1)"
+        self.init(.attemptsExhausted, message, resource: resource)
+    }
+}

@@ -1,0 +1,94 @@
+internal import RedlockCore
+internal import RedlockIO
+internal import RedlockJobs
+internal import RedlockPlatform
+
+extension Redlock {
+    /// The longest pause of a schedule before it reads the wall clock again, which may have been set.
+    private static let wallClockInterval = Nanoseconds.seconds(60)
+
+    /// Runs `body` once for each due time of the schedule, in one of the processes that call this. It never returns by itself.
+    ///
+    /// ```swift
+    /// try await redlock.runOnSchedule("report", .cron("0 3 * * *", timeZone: "Europe/Berlin")) { run in
+    ///     try await report(named: run.name)
+    /// }
+    /// ```
+    ///
+    /// Runs never overlap. If several become due during a slow run or an outage, the latest one is done, and the others are skipped. A
+    /// process that starts late catches up in the same way, but the first deploy of a job starts no run of the past.
+    ///
+    /// **An error of `body` does not end the schedule.** It is stored in the job's record and reported as the event
+    /// ``Event/Kind/runFailed``, and one of the processes tries again as the `policy` says.
+    ///
+    /// - Parameters:
+    ///   - resource: The name of the job, and of its lock: at most 512 bytes with the key prefix.
+    ///   - schedule: When it is due.
+    ///   - kind: `.exclusive` or `.fenced`.
+    ///   - ttl: How long the job is blocked by a process that dies: 10 ms to 24 hours. Default 30 s.
+    ///   - policy: The number of attempts, and their limits.
+    ///   - isolation: The actor that `body` runs on. Default: the caller's.
+    ///   - body: The work. It must heed cancellation. The first 200 bytes of the description of its error are stored on the nodes.
+    /// - Throws: `CancellationError`; or ``RedlockError`` with the code `accessDenied`, `shutDown`, `alreadyHeld` or `invalidArgument`.
+    public func runOnSchedule<Held>(
+        _ resource: some ResourceConvertible, _ schedule: Schedule, _ kind: LockKind<Held>,
+        ttl: Duration = Redlock.defaultTTL, policy: JobPolicy = JobPolicy(),
+        isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<Held>) async throws -> Void
+    ) async throws {
+        let timetable = try Timetable(schedule)
+        let start = driver.clock.wallMilliseconds
+        var request = try JobRequest(
+            resource.lockResource, run: timetable.run(at: start), of: timetable, ttl: ttl,
+            memory: JobPolicy.timeLimits.lowerBound,
+            policy: policy, configuration: configuration)
+        request.rules.scheduledSince = start
+        try await PacedTask.run(on: driver.loop.time, isolation: isolation) {
+            while true {
+                if try await settleRun(&request, kind, isolation: isolation, body) {
+                    try await waitForRun(after: request)
+                }
+                request.rules.run = try timetable.run(at: driver.clock.wallMilliseconds).run
+            }
+        }
+    }
+
+    /// Makes an attempt if one is due. Returns whether this process has nothing more to do for the run.
+    private func settleRun<Held>(
+        _ request: inout JobRequest, _ kind: LockKind<Held>, isolation: isolated (any Actor)?,
+        _ body: (JobRun<Held>) async throws -> Void
+    ) async throws -> Bool {
+        var wait = Wait.endless
+        do {
+            guard case .begun(let attempt, let holder) = try await beginRun(&request, kind, &wait) else { return true }
+            let end = await work(on: attempt, as: holder, timeLimit: request.timeLimit, isolation: isolation) { run in
+                PacedTask.current?.setInUserCode(true)
+                defer { PacedTask.current?.setInUserCode(false) }
+                try await body(run)
+            }
+            return end.outcome == .succeeded
+        } catch let error as RedlockError where error.code == .unavailable {
+            var event = Event(kind: .runFailed)
+            event.resource = request.resource
+            event.run = request.run.name
+            event.code = error.code
+            event.reason = error.message
+            event.votes = error.votes
+            driver.observe(event)
+            await Pause(until: driver.clock.now() + .milliseconds(request.rules.retryDelay)).wait(on: driver)
+            return false
+        }
+    }
+
+    private func waitForRun(after request: JobRequest) async throws {
+        while let times = request.rules.run.times, case let now = driver.clock.wallMilliseconds,
+            (times.last..<times.next).contains(now)
+        {
+            let length = min(.milliseconds(times.next - now), Self.wallClockInterval)
+            await Pause(until: driver.clock.now() + length).wait(on: driver)
+            try WaitScope.check()
+            if driver.isShuttingDown.withLock({ $0 }) {
+                throw RedlockError(.shutDown, Refusal.Reason.shutDown.message, resource: request.resource)
+            }
+        }
+    }
+}

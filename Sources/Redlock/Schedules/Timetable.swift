@@ -1,0 +1,87 @@
+internal import RedlockJobs
+internal import RedlockPlatform
+
+/// A ``Schedule`` that has been checked, with its time zone loaded. Times are in milliseconds, and instants count from 1970.
+package enum Timetable: Sendable {
+    case every(Int64, offset: Int64)
+    case cron(CronSchedule, TimeZoneRules)
+
+    private static let periods = Duration.seconds(1) ... .seconds(366 * 86_400)
+
+    /// - Throws: ``RedlockError`` with the code `invalidArgument`, here and below.
+    package init(_ schedule: Schedule) throws(RedlockError) {
+        switch schedule.form {
+        case .every(let period, let offset): try self.init(every: period, offset: offset)
+        case .cron(let expression, let timeZone): try self.init(cron: expression, timeZone: timeZone)
+        }
+    }
+
+    private init(every period: Duration, offset: Duration) throws(RedlockError) {
+        guard Self.periods.contains(period) else {
+            throw RedlockError(.invalidArgument, "the period is \(period); it must be from 1 second to 366 days")
+        }
+        guard offset >= .zero, offset < period else {
+            throw RedlockError(
+                .invalidArgument, "the offset is \(offset); it must be from zero to less than the period, \(period)")
+        }
+        self = .every(period.millisecondsRoundedUp, offset: offset.millisecondsRoundedUp)
+    }
+
+    private init(cron expression: String, timeZone: String?) throws(RedlockError) {
+        var words = expression.split(whereSeparator: \.isWhitespace)
+        var zone = timeZone
+        if let first = words.first, first.hasPrefix("CRON_TZ=") || first.hasPrefix("TZ=") {
+            guard zone == nil else {
+                throw RedlockError(.invalidArgument, "the time zone is given twice; remove '\(first.excerpt())'")
+            }
+            zone = String(words.removeFirst().drop { $0 != "=" }.dropFirst())
+        }
+        if words.first == "@every" {
+            try self.init(every: Self.period(words.dropFirst().joined()), offset: .zero)
+        } else {
+            self = .cron(try CronSchedule(words.joined(separator: " ")), try TimeZoneRules(named: zone))
+        }
+    }
+
+    /// Reads a duration as Go writes it: `90s`, `1.5h`, `1h30m`. Like Kubernetes, it rounds down to whole seconds, and to one at least.
+    private static func period(_ text: String) throws(RedlockError) -> Duration {
+        let seconds: [Substring: Double] = [
+            "h": 3_600, "m": 60, "s": 1, "ms": 1e-3, "us": 1e-6, "µs": 1e-6, "ns": 1e-9,
+        ]
+        var rest = text[...]
+        var total = 0.0
+        repeat {
+            let digits = rest.prefix { $0.isNumber || $0 == "." }
+            let unit = rest.dropFirst(digits.count).prefix(while: \.isLetter)
+            guard let number = Double(digits), let factor = seconds[unit] else {
+                throw RedlockError(.invalidArgument, "@every needs a period such as 90s or 1h30m")
+            }
+            total += number * factor
+            rest = rest[unit.endIndex...]
+        } while !rest.isEmpty
+        return .seconds(Int(min(max(total, 1), Double(Int32.max))))
+    }
+
+    /// The last run that has become due.
+    func run(at now: Int64) throws(RedlockError) -> ScheduledRun { ScheduledRun(try times(at: now)) }
+
+    /// The run for which a scheduler has started this process, by a clock that may be a little ahead.
+    package func run(startedAt now: Int64) throws(RedlockError) -> ScheduledRun {
+        let times = try times(at: now)
+        return times.startsEarly(at: now) ? try run(at: times.next) : ScheduledRun(times)
+    }
+
+    private func times(at now: Int64) throws(RedlockError) -> DueTimes {
+        guard now >= Self.periods.upperBound.millisecondsRoundedUp else {
+            throw RedlockError(.invalidArgument, "the clock of this machine shows the year 1970; set it first")
+        }
+        switch self {
+        case .every(let period, let offset): return DueTimes(every: period, offset: offset, at: now)
+        case .cron(let fields, let zone):
+            guard let times = fields.times(at: now, in: { minute in zone.offset(at: minute * 60) / 60 }) else {
+                throw RedlockError(.invalidArgument, "the schedule is never due: its months have no such day")
+            }
+            return times
+        }
+    }
+}

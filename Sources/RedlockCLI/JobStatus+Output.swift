@@ -1,0 +1,50 @@
+import RedlockAdmin
+import RedlockCommandSupport
+import RedlockIO
+
+// The status of a job as text and as JSON. Nil is a name that never ran.
+
+extension JobStatus? {
+    var lines: [String] {
+        guard let job = self else {
+            return ["never ran as a job; only --schedule, --every and --once record their runs"]
+        }
+        let lines = [
+            "running now:  \(job.running?.description ?? "no")",
+            job.interrupted.map { "interrupted:  \($0)" },
+            "last success: \(job.lastSuccess?.description ?? "never")",
+            "last failure: \(job.lastFailure?.description ?? "never")",
+            job.lastSkipped.map { "last skipped: run \($0)" },
+        ]
+        return lines.compactMap { $0 }
+    }
+
+    var json: JSONObject {
+        var object = JSONObject()
+        object.add("state", map { $0.running == nil ? "idle" : "running" } ?? "never_ran")
+        let attempts = [
+            ("running", self?.running), ("interrupted", self?.interrupted), ("last_success", self?.lastSuccess),
+            ("last_failure", self?.lastFailure),
+        ]
+        for case (let name, let attempt?) in attempts { object.add(name, attempt.json) }
+        if let run = self?.lastSkipped { object.add("last_skipped", run) }
+        return object
+    }
+}
+
+extension JobStatus.Attempt {
+    /// The time since its end, by this machine's clock.
+    var age: Duration { .microseconds(WallClock.microseconds) - startTime - (duration ?? .zero) }
+
+    fileprivate var json: JSONObject {
+        var object = JSONObject()
+        object.add("run", run)
+        object.add("attempt", number)
+        object.add("holder", holder)
+        object.add("started_unix", Int(startTime.components.seconds))
+        if let duration { object.add("duration_us", Int(duration / .microseconds(1))) }
+        if let failure { object.add("reason", failure) }
+        if let exitCode { object.add("exit_code", Int(exitCode)) }
+        return object
+    }
+}

@@ -1,0 +1,87 @@
+internal import RedlockCore
+internal import RedlockJSON
+
+// A record is stored as JSON, so that an operator can read it with the store's own client.
+
+extension JobRecord {
+    var value: VersionedValue {
+        let json = JSON.record([
+            "latest": latest?.json, "last_success": lastSuccess?.json, "last_failure": lastFailure?.json,
+            "last_skipped": lastSkipped.map(JSON.number), "pending_from": pendingFrom.map(JSON.number),
+        ])
+        return VersionedValue(version: version, text: json.ascii)
+    }
+
+    /// Nil if the value is no record.
+    init?(_ value: VersionedValue) {
+        guard value.version > 0, let json = try? JSON(parsing: value.text), case .object = json else { return nil }
+        self.init()
+        version = value.version
+        latest = json["latest"].flatMap(RunAttempt.init)
+        lastSuccess = json["last_success"].flatMap(RunAttempt.init)
+        lastFailure = json["last_failure"].flatMap(RunAttempt.init)
+        lastSkipped = json.count("last_skipped")
+        pendingFrom = json.count("pending_from")
+    }
+}
+
+extension RunAttempt {
+    /// How much of the reason for a failure is stored, in bytes. Three attempts then fit into ``Limits/valueBytes``, escapes included.
+    package static let reasonBytes = 200
+
+    fileprivate var json: JSON {
+        .record([
+            "run": .string(run.name), "due": run.times.map { .number($0.last) },
+            "next": run.times.map { .number($0.next) }, "attempt": JSON(number), "holder": .string(holder.name),
+            "lease": .string(holder.lease), "started": .number(startedAt), "ended": endedAt.map(JSON.number),
+            "outcome": outcome?.json,
+        ])
+    }
+
+    fileprivate init?(_ json: JSON) {
+        guard let name = json.string("run"), let number = json.count("attempt"), let startedAt = json.count("started"),
+            let holder = json.string("holder"), let lease = json.string("lease")
+        else { return nil }
+        let times = json.count("due").flatMap { due in json.count("next").map { DueTimes(last: due, next: $0) } }
+        self.init(
+            run: Run(name: name, times: times), number: Int(number), holder: Holder(name: holder, lease: lease),
+            startedAt: startedAt, outcome: json["outcome"].map(Outcome.init), endedAt: json.count("ended"))
+    }
+}
+
+extension RunAttempt.Outcome {
+    fileprivate var json: JSON {
+        switch self {
+        case .succeeded: return "succeeded"
+        case .interrupted: return "interrupted"
+        case .failed(let reason, let exitCode):
+            let start = String(decoding: reason.utf8.prefix(RunAttempt.reasonBytes), as: UTF8.self)
+            return .record(["failed": .string(start), "exit_code": exitCode.map { JSON(Int($0)) }])
+        }
+    }
+
+    fileprivate init(_ json: JSON) {
+        switch json {
+        case "succeeded": self = .succeeded
+        case "interrupted": self = .interrupted
+        default:
+            self = .failed(
+                reason: json.string("failed") ?? "", exitCode: json.count("exit_code").map(Int32.init(clamping:)))
+        }
+    }
+}
+
+extension JSON {
+    /// Anybody may have written a record. Sums of numbers in this range do not overflow, and its times reach beyond the year 10000.
+    private static let counts: Range<Int64> = 0..<1 << 48
+
+    fileprivate func count(_ key: String) -> Int64? {
+        guard case .number(let number) = self[key], Self.counts.contains(number) else { return nil }
+        return number
+    }
+
+    fileprivate func string(_ key: String) -> String? {
+        guard case .string(let text) = self[key] else { return nil }
+        return text
+    }
+}

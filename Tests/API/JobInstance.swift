@@ -1,0 +1,77 @@
+import RedlockCore
+import RedlockIO
+import RedlockPlatform
+
+@testable import Redlock
+@testable import RedlockTesting
+
+/// A process that runs the job `job` on a schedule, and can be stopped or killed.
+final class JobInstance: Sendable {
+    typealias Body = @Sendable (JobRun<Lease>) async throws -> Void
+
+    let redlock: Redlock
+    let task: Task<Void, any Error>
+    private let isDead = Locked(false)
+
+    /// - Parameter events: Gets the events about runs, while the process lives.
+    init(
+        on nodes: InMemoryNodes, schedule: Schedule, policy: JobPolicy = JobPolicy(), events: Locked<[Redlock.Event]>,
+        body: @escaping Body
+    ) throws {
+        var configuration = Redlock.Configuration()
+        configuration.observe { [isDead] event in
+            if event.run != nil, !isDead.withLock({ $0 }) { events.withLock { $0.append(event) } }
+        }
+        let names = nodes.map(\.name)
+        redlock = try Redlock(nodes: names, databases: names, configuration: configuration, time: nodes.time) {
+            [isDead] loop, _ in
+            (MortalLinks(InMemoryLinks(to: nodes, loop: loop, label: ""), isDead: isDead), nil)
+        }
+        task = Task.immediate { [redlock] in try await redlock.runOnSchedule("job", schedule, policy: policy, body) }
+    }
+
+    deinit { task.cancel() }
+
+    /// Ends the process as a deploy does.
+    func stop() async {
+        await redlock.shutdown()
+        _ = await task.result
+    }
+
+    /// Ends the process without another word to the nodes.
+    func kill() {
+        isDead.withLock { $0 = true }
+        task.cancel()
+    }
+}
+
+extension JobRun {
+    /// Takes this long on the client's clock.
+    func work(for time: Duration) async throws {
+        await Pause(until: lease.driver.clock.now() + Nanoseconds(time)).wait(on: lease.driver)
+        if Task.isCancelled || lease.driver.isShuttingDown.withLock({ $0 }) {
+            await lease.waitForLoss()
+            throw CancellationError()
+        }
+    }
+}
+
+private final class MortalLinks: NodeLinks {
+    private let links: any NodeLinks
+    private let isDead: Locked<Bool>
+
+    init(_ links: any NodeLinks, isDead: Locked<Bool>) {
+        self.links = links
+        self.isDead = isDead
+    }
+
+    func send(_ command: Command, to nodes: NodeSet) { if !isDead.withLock({ $0 }) { links.send(command, to: nodes) } }
+
+    func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) { links.connect(node, handler) }
+    func disconnect(_ node: Int, discardUnsent: Bool) { links.disconnect(node, discardUnsent: discardUnsent) }
+    func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) { links.listen(node, handler) }
+    func stopListening(_ node: Int) { links.stopListening(node) }
+    func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) { links.subscribe(isWanted, to: key, at: node) }
+    func flush() { links.flush() }
+    func close() { links.close() }
+}

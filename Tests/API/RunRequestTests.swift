@@ -1,0 +1,47 @@
+import Testing
+
+@testable import RedlockJobs
+
+@Suite("Whether a run is due, beside other clocks")
+struct RunRequestTests {
+    private func run(due: Int64) -> Run { Run(name: "\(due)", times: DueTimes(last: due, next: due + 60_000)) }
+
+    private func failure(of run: Run, number: Int = 1, at end: Int64) -> RunAttempt {
+        RunAttempt(
+            run: run, number: number, holder: .init(name: "", lease: ""), startedAt: end, outcome: .failed(reason: ""),
+            endedAt: end)
+    }
+
+    private func request(_ run: Run) -> RunRequest { RunRequest(run, attempts: 100, retryDelay: 5_000, memory: 1_000) }
+
+    @Test("The next due time supersedes it, and a run of a clock that is ahead does not")
+    func superseded() {
+        var record = JobRecord()
+        record.add(failure(of: run(due: 1_800_000), at: 1_800_000))
+        let decisions = [59_999, 60_000].map { request(run(due: 0)).decide(after: nil, in: record, at: $0) }
+        #expect(decisions == [.begin(attempt: 1), .decline(.tooLate)])
+    }
+
+    @Test("It is remembered until the next one is due on a clock that is an hour behind")
+    func lifetime() { #expect(request(run(due: 0)).lifetime == 3_660_000) }
+
+    @Test("The starting deadline does not stop a run that has begun")
+    func deadline() {
+        var request = request(run(due: 0))
+        request.startingDeadline = 1_000
+        let decisions = [nil, failure(of: request.run, at: 0)].map {
+            request.decide(after: $0, in: JobRecord(), at: 9_000)
+        }
+        #expect(decisions == [.decline(.tooLate), .begin(attempt: 2)])
+    }
+
+    @Test("The pause after a failure has a limit, ends with the period, and ignores an end far in the future")
+    func pause() {
+        func decision(_ run: Run, number: Int, end: Int64) -> RunRequest.Decision {
+            request(run).decide(after: failure(of: run, number: number, at: end), in: JobRecord(), at: 0)
+        }
+        #expect(decision(Run(name: "a"), number: 99, end: 0) == .decline(.pausing(320_000)))
+        #expect(decision(run(due: 0), number: 99, end: 0) == .decline(.pausing(60_000)))
+        #expect(decision(Run(name: "a"), number: 1, end: 86_400_000) == .begin(attempt: 2))
+    }
+}

@@ -1,0 +1,88 @@
+import RedlockHost
+import RedlockPlatform
+import RedlockServers
+import Testing
+
+@Suite("The owner of a job, at the command line")
+struct JobCommandTests {
+    private let cluster: LocalCluster
+
+    init() async throws { cluster = try await startCluster(nodes: 1) }
+
+    @Test("A run excludes other runs and a start by hand, and --once-ok is content only with its own run")
+    func oneAtATime() async throws {
+        let job = try cluster.start("exec $RUN --once v1 r -- sh -c 'echo begins; read x'")
+        await job.skip(to: "begins")
+        for (options, code) in [("", 75), ("--every 1d --once-ok", 75), ("--once v1", 75), ("--once v1 --once-ok", 0)] {
+            try await cluster.expect("$RUN -n \(options) r -- false", exits: Int32(code))
+        }
+        job.write("end")
+        await job.expect(exit: 0)
+    }
+
+    @Test("A run that has failed three times is tried again only with more --attempts")
+    func attempts() async throws {
+        let job = "--once v1 --retry-delay 1ms r -- sh -c 'echo attempt $REDLOCK_ATTEMPT; exit 9'"
+        for attempt in 1...3 { try await cluster.expect("$RUN \(job)", exits: 9, saying: "attempt \(attempt)") }
+        try await cluster.expect("$RUN --once-ok \(job)", exits: 70, saying: "exit code 9", "set --attempts to 4")
+        try await cluster.expect("$RUN --attempts 4 \(job)", exits: 9, saying: "attempt 4", "no attempt is left")
+    }
+
+    @Test("status tells the last success, the last failure and the run under way, and --max-age alerts")
+    func status() async throws {
+        let status = "$R status $LOOK"
+        try await cluster.expect(
+            "\(status) --max-age 26h r", exits: 1, saying: "never ran", "has not succeeded in the last 26h")
+        try await cluster.expect("\(status) --json r", exits: 1, saying: #""job":{"state":"never_ran"}"#)
+        try await cluster.expect("$RUN --once v1 --holder first r -- sh -c 'exit 3'", exits: 3)
+        try await cluster.expect(
+            "$RUN --once v2 r -- \(status) r", saying: "running now:  run v2", "last success: never", "first, took",
+            "exit code 3")
+        try await cluster.expect(
+            "\(status) --max-age 26h --json r", saying: #""state":"idle","last_success":{"run":"v2""#, #""exit_code":3"#
+        )
+        try await cluster.expect("\(status) --max-age 1ms r", exits: 1)
+        cluster.nodes[0].kill()
+        try await cluster.expect("\(status) --max-age 26h r", exits: 69)
+    }
+
+    @Test("A run whose process was killed has failed, and the next start takes it over")
+    func killed() async throws {
+        try await cluster.expect("$RUN --once v1 r -- sh -c 'kill -9 $PPID'; redis-cli -u $REDLOCK_NODES DEL r")
+        try await cluster.expect("$R status $LOOK r", exits: 1, saying: "running now:  no", "its process died")
+        try await cluster.expect("$RUN r -- $RUN -n --once v1 --once-ok r -- true", exits: 75)
+        cluster.onAll("DEL", "r@v1:redlock-run")
+        #expect(try await cluster.expect("$RUN --once v1 r -- printenv REDLOCK_ATTEMPT").contains("2"))
+        // The last success outlasts the key of its run.
+        cluster.onAll("DEL", "r@v1:redlock-run")
+        try await cluster.expect("$RUN --once v1 r -- true", exits: 77)
+    }
+
+    @Test("A start that is far from any due time says so, unless it has the scheduler's --time-zone")
+    func otherZone() async throws {
+        let job = #"TZ=UTC $RUN --schedule "$(TZ=Asia/Tokyo date '+%M %H') * * *""#
+        try await cluster.expect("\(job) a -- true", saying: "started 15 h", "--time-zone")
+        #expect(try await cluster.expect("\(job) --time-zone Asia/Tokyo b -- true").isEmpty)
+        try await cluster.expect("\(job) --starting-deadline 1h c -- false", exits: 77, saying: "is skipped")
+        try await cluster.expect("$R status $LOOK c", exits: 1, saying: "last skipped")
+        try await cluster.expect("\(job) --time-zone UTC+9 d -- true", exits: 64)
+    }
+
+    @Test("A ticket lasts for a deploy without any option, and its release says if it was lost")
+    func ticket() async throws {
+        let ticket = try await cluster.expect("$ACQUIRE deploy")[0]
+        #expect(TestNodes(cluster)[0].lifetime(of: "deploy") > .seconds(1_800))
+        cluster.onAll("SET", "deploy", "another client")
+        try await cluster.expect("$R release --node-timeout 10s \(ticket)", exits: 76)
+    }
+
+    @Test("A waiter for two names does not keep the free one from --nonblock for ever")
+    func freeName() async throws {
+        cluster.onAll("SET", "a", "another client")
+        let waiter = try cluster.start("exec $RUN -v --wait 1h a b -- true")
+        await waiter.skip(to: "queued")
+        try await cluster.expect("timeout 60 sh -c 'until $RUN -n b -- true; do sleep 0.5; done'")
+        cluster.onAll("DEL", "a")
+        await waiter.expect(exit: 0)
+    }
+}

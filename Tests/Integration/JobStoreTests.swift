@@ -1,0 +1,132 @@
+import Redlock
+import RedlockAdmin
+import RedlockPlatform
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@Suite("Jobs are the same on every store", .timeLimit(.minutes(5)))
+struct JobStoreTests {
+    @Test("on three nodes", arguments: Store.links)
+    func onNodes(store: Store) async throws {
+        let nodes = try await startNodes(3, on: store)
+        try await JobChecks(one: nodes.patient(), other: nodes.patient()).all()
+        withExtendedLifetime(nodes) {}
+    }
+
+    @Test("on a cluster", arguments: [1, 4])
+    func onCluster(partitions: Int) async throws {
+        let cluster = try await LocalShards.start()
+        var configuration = Redlock.Configuration.patient
+        configuration.partitions = partitions
+        func client() throws -> Redlock { try Redlock(nodes: [cluster.url], configuration: configuration) }
+        try await JobChecks(one: client(), other: client()).all()
+        withExtendedLifetime(cluster) {}
+    }
+
+    @Test("A node that has lost the record of a run gets it again from the next client that asks")
+    func restored() async throws {
+        let nodes = try await startNodes(3, on: .redis)
+        let redlock = try nodes.patient()
+        let key = "job@a:redlock-run"
+        try await redlock.once("job", run: ScheduledRun("a")) { _ in }
+        try await nodes.waitUntilAllHave(key)
+        nodes[0].delete(key)
+        #expect(try await redlock.once("job", run: ScheduledRun("a")) { _ in true } == nil)
+        await redlock.shutdown()
+        #expect((.seconds(80_000) ... .seconds(86_400)).contains(nodes[0].lifetime(of: key)))
+    }
+
+    @Test("A foreign value in the place of a record stops a job only if too few other nodes are left")
+    func foreignValue() async throws {
+        let nodes = try await startNodes(3, on: .redis)
+        let redlock = try nodes.patient()
+        nodes[0].occupy("a:redlock-job", for: .seconds(600))
+        #expect(try await redlock.once("a", run: ScheduledRun("1")) { _ in true } == true)
+        nodes.occupy("b:redlock-job", for: .seconds(600))
+        let error = await #expect(throws: RedlockError.self) { try await redlock.jobStatus(of: "b") }
+        #expect(error?.description.contains("'b:redlock-job' holds no job record; delete it") == true)
+        nodes.delete("b:redlock-job")
+        #expect(try await redlock.jobStatus(of: "b") == nil)
+    }
+}
+
+/// What two clients expect of jobs. One set of servers serves all checks, because some stores take seconds to start.
+private struct JobChecks {
+    private struct Failure: Error, CustomStringConvertible {
+        let description = "no database 💥 " + String(repeating: "\u{1}", count: 10_000)
+    }
+
+    let one: Redlock
+    let other: Redlock
+
+    func all() async throws {
+        try await runsAreRememberedOneByOne()
+        try await runsAndPlainLockExcludeEachOther()
+        try await attemptsAreCountedOverAllClients()
+        try await scheduledRunsNeitherOverlapNorRepeat()
+        await one.shutdown()
+        await other.shutdown()
+    }
+
+    @discardableResult
+    private func attempt(
+        _ job: String, run: String, by redlock: Redlock, attempts: Int = 3, _ body: () async throws -> Void = {}
+    ) async throws -> Int? {
+        let policy = JobPolicy(attempts: attempts, retryDelay: .milliseconds(10))
+        return try await redlock.once(job, run: ScheduledRun(run), waitingUpTo: .seconds(60), policy: policy) { run in
+            try await body()
+            return run.attempt
+        }
+    }
+
+    private func runsAreRememberedOneByOne() async throws {
+        let longest = (String(repeating: "j", count: 512), String(repeating: "@", count: 128))
+        let runs = [("a", "v2"), ("a", "v1"), ("a", "b@c"), ("a@b", "c"), ("a", "é 💥'\""), longest]
+        for (job, run) in runs { #expect(try await attempt(job, run: run, by: one) == 1) }
+        for (job, run) in runs { #expect(try await attempt(job, run: run, by: other) == nil) }
+        #expect(try await other.jobStatus(of: "a")?.lastSuccess?.run == "é 💥'\"")
+        #expect(try await other.jobStatus(of: "unknown") == nil)
+    }
+
+    private func runsAndPlainLockExcludeEachOther() async throws {
+        try await attempt("b", run: "done", by: one)
+        try await attempt("b", run: "slow", by: one) { () throws in
+            #expect(try await other.tryLock("b") == nil)
+            let error = await #expect(throws: RedlockError.self) {
+                try await other.once("b", run: ScheduledRun("next")) { _ in }
+            }
+            #expect(error?.code == .heldByAnother)
+            #expect(try await attempt("b", run: "done", by: other) == nil)
+            #expect(try await other.jobStatus(of: "b")?.running?.run == "slow")
+        }
+    }
+
+    private func attemptsAreCountedOverAllClients() async throws {
+        for redlock in [one, other, one] {
+            await #expect(throws: Failure.self) { try await attempt("c", run: "v1", by: redlock) { throw Failure() } }
+        }
+        let error = await #expect(throws: RedlockError.self) { try await attempt("c", run: "v1", by: other) }
+        #expect(error?.code == .attemptsExhausted && error?.message.hasSuffix("JobPolicy.attempts to 4") == true)
+        #expect(try await attempt("c", run: "v1", by: other, attempts: 4) == 4)
+        let status = try #require(await one.jobStatus(of: "c"))
+        #expect(status.running == nil && status.lastSuccess?.number == 4)
+        #expect(status.lastFailure?.failure?.hasPrefix("no database 💥") == true)
+    }
+
+    private func scheduledRunsNeitherOverlapNorRepeat() async throws {
+        let steps = Locked<[String]>([])
+        let schedules = [one, other].map { redlock in
+            Task {
+                try await redlock.runOnSchedule("d", .every(.seconds(1))) { run in
+                    steps.withLock { $0.append(run.name) }
+                    try await Task.sleep(for: .milliseconds(1_200))
+                    steps.withLock { $0.append(run.name) }
+                }
+            }
+        }
+        try await eventually("two runs have ended") { steps.withLock { $0.count >= 4 } }
+        for schedule in schedules { schedule.cancel() }
+        #expect(steps.withLock { $0[0] == $0[1] && $0[1] != $0[2] && $0[2] == $0[3] })
+    }
+}
