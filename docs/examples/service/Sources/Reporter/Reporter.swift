@@ -17,7 +17,26 @@ struct ReportService: Service {
 
     func run() async throws {
         try await redlock.withWaitsEnding(when: gracefulShutdown) {
-            try await redlock.runOnSchedule("report", .every(interval)) { _ in logger.info("report written") }
+            try await redlock.runOnSchedule("report", .every(interval)) { run in
+                logger.info("report begun: \(run.name)")
+                try await Task.sleep(for: .seconds(1))
+                logger.info("report written: \(run.name)")
+            }
+        }
+    }
+}
+
+/// Leads on one of the machines, and steps down at a shutdown.
+struct SchedulerService: Service {
+    let redlock: Redlock
+    let logger: Logger
+
+    func run() async throws {
+        try await redlock.withWaitsEnding(when: gracefulShutdown) {
+            try await redlock.lead("scheduler") { term in
+                logger.info("leading with token \(term.fencingToken)")
+                while true { try await Task.sleep(for: .seconds(1)) }
+            }
         }
     }
 }
@@ -37,6 +56,7 @@ struct Reporter {
             ProbeService(port: environment["PORT"].flatMap { UInt16($0) } ?? 8_080, redlock: redlock, metrics: metrics),
             Telemetry(events: redlock.events(), logger: logger),
             redlock,
+            SchedulerService(redlock: redlock, logger: logger),
             ReportService(redlock: redlock, interval: .seconds(interval), logger: logger),
         ]
         try await ServiceGroup(services: services, gracefulShutdownSignals: [.sigterm, .sigint], logger: logger).run()

@@ -30,7 +30,8 @@ struct Telemetry: Service {
 
     private static func level(of event: Redlock.Event) -> Logger.Level {
         switch event.kind {
-        case .lost: .error
+        case .lost, .runFailed: .error
+        case .runSkipped: .warning
         case .dropped, .atRisk, .nodeDisconnected, .nodeQuarantined, .nodeUnverified, .nodeEvicts, .sameServer: .warning
         case .nodeConnected, .nodeQuarantineEnded: .info
         default: .debug
