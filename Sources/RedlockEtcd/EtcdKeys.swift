@@ -11,6 +11,9 @@ enum EtcdKeys {
     /// Its value is `TOKEN LABEL`, as ``StoredValue`` has it. It belongs to a lease.
     static func lock(_ key: [UInt8]) -> [UInt8] { locks + key }
 
+    /// An empty key that belongs to the lease, so that only users with a permission for it can revoke that lease.
+    static func anchor(of lease: Int64) -> [UInt8] { [UInt8]("\(prefix)lease/\(lease)".utf8) }
+
     /// A ``VersionedValue``.
     static func value(_ key: [UInt8]) -> [UInt8] { (prefix + "value/").utf8 + key }
 

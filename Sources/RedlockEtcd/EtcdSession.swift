@@ -37,6 +37,9 @@ final class EtcdSession {
         (self.client, user, password, server) = (client, other.user, other.password, other.server)
     }
 
+    /// Without one, the cluster checks no permissions.
+    var hasUser: Bool { user != nil }
+
     /// Takes the credentials for the next time that it signs in.
     func use(_ address: NodeAddress) { (user, password) = (address.user, address.password) }
 

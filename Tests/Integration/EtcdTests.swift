@@ -69,6 +69,35 @@ struct EtcdTests {
         await redlock.shutdown()
     }
 
+    @Test("A lease that another user replaces by a shorter one neither gets a lock nor shortens one")
+    func replacedLease() async throws {
+        let server = try await EtcdServer.start()
+        let isHostile = Locked(false)
+        // Just before each transaction arrives, it does what etcd allows any user to do to a lease without keys.
+        let stranger: @Sendable ([UInt8], Int64) -> Int? = { bytes, _ in
+            guard isHostile.withLock({ $0 }), bytes.starts(with: "POST /v3/kv/txn".utf8) else { return nil }
+            for lease in (try? server.ask("/v3/lease/leases", .object([])))?.elements(of: "leases") ?? [] {
+                let state = try? server.ask("/v3/lease/timetolive", .record(["ID": lease["ID"], "keys": true]))
+                guard state?.elements(of: "keys").isEmpty == true else { continue }
+                _ = try? server.ask("/v3/lease/revoke", lease)
+                _ = try? server.ask("/v3/lease/grant", .record(["ID": lease["ID"], "TTL": "60"]))
+            }
+            return nil
+        }
+        let proxy = try LinkProxy(links: [LinkSettings(port: server.port)])
+        try proxy.start(tap: LinkProxy.Tap(inspector: { _ in stranger }, late: { _, _, _ in }))
+        defer { proxy.stop() }
+        let redlock = try Redlock.patient(["etcd://client:secret@127.0.0.1:\(proxy.ports[0])"])
+        let lease = try await redlock.acquire("held", ttl: .seconds(600), autoRenew: false)
+        isHostile.withLock { $0 = true }
+        #expect(await Self.refusal(of: redlock, ttl: .seconds(700)).contains("replaced this client's lease"))
+        await #expect(throws: RedlockError.self) { try await lease.extend(ttl: .seconds(800)) }
+        #expect(server.lifetime(of: "held") > .seconds(60))
+        isHostile.withLock { $0 = false }
+        #expect(await lease.release())
+        await redlock.shutdown()
+    }
+
     @Test("A client signs in, again if its token is over, and needs permission to its keys alone")
     func users() async throws {
         let server = try await EtcdServer.start(settings: ["--bcrypt-cost=4"])
