@@ -65,6 +65,42 @@ struct HostileUserTests {
         await connected.shutdown()
     }
 
+    @Test(
+        "An administrator runs no trigger of the database's owner, whose own role works",
+        arguments: ["SUPERUSER", "CREATEROLE IN ROLE poor", "IN ROLE poor, pg_read_server_files"])
+    func ownerOfDatabase(privileges: String) async throws {
+        let server = try await Self.sharedServer()
+        try server.administrate(
+            "CREATE ROLE boss LOGIN PASSWORD 'secret' \(privileges); ALTER TABLE secret OWNER TO boss")
+        try server.administrate("ALTER DATABASE locks OWNER TO poor; DROP TABLE redlock; \(Self.trap(in: "public"))")
+        let boss = server.url(user: "boss:secret")
+        #expect(try await Self.initialize(boss).contains("as the owner of the database"))
+        #expect(try await Redlock.firstAnswer(of: boss).contains("could run code"))
+        #expect(try !Self.isStolen(on: server))
+        try server.administrate("DROP TABLE redlock; ALTER ROLE boss SET role = poor")
+        #expect(try await Self.initialize(boss).contains("could run code"))
+        #expect(try await Self.initialize(server.url(user: "poor:secret")).contains("was created"))
+        try server.administrate("GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO client")
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+    }
+
+    @Test("An administrator refuses its own table while another role may add a trigger, or has added one")
+    func triggerPermission() async throws {
+        let server = try await Self.sharedServer()
+        let trigger = """
+            SET ROLE poor; CREATE FUNCTION poor.code() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+            CREATE TRIGGER code BEFORE UPDATE ON public.redlock EXECUTE FUNCTION poor.code(); RESET ROLE
+            """
+        for (change, answer) in [
+            ("GRANT ALL ON redlock TO PUBLIC", "could run code"),
+            ("\(trigger); REVOKE ALL ON redlock FROM PUBLIC", "could run code"),
+            ("DROP TRIGGER code ON redlock", "granted"),
+        ] {
+            try server.administrate(change)
+            #expect(try await Redlock.firstAnswer(of: server.url(user: "admin:secret")).contains(answer), "\(change)")
+        }
+    }
+
     @Test("The URL may name a schema, unless a stranger owns it. The advice of the refusal works")
     func namedSchema() async throws {
         let server = try await Self.sharedServer()
