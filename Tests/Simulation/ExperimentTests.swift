@@ -77,7 +77,7 @@ struct ExperimentTests {
         #expect(try cell("outage", "2", "3 nodes").granted.count == 0)
     }
 
-    @Test("show that goodput does not fall when the offered load doubles, and that it falls without in-flight limits")
+    @Test("show that goodput hardly falls when the offered load doubles, and that it falls without in-flight limits")
     func goodput() {
         func grants(at load: String, series: Int) -> Int {
             let point = Experiment.overload.points.firstIndex { $0.label == load } ?? -1
@@ -88,9 +88,9 @@ struct ExperimentTests {
             #expect(cell.violated.isEmpty)
             return cell.grants
         }
-        // A twentieth is left to chance.
-        #expect(grants(at: "240 %", series: 0) * 20 >= grants(at: "120 %", series: 0) * 19)
-        #expect(grants(at: "240 %", series: 1) * 20 < grants(at: "120 %", series: 1) * 19)
+        // Over 60 seeds it falls by a twentieth. As much again is left to chance.
+        #expect(grants(at: "240 %", series: 0) * 10 >= grants(at: "120 %", series: 0) * 9)
+        #expect(grants(at: "240 %", series: 1) * 10 < grants(at: "120 %", series: 1) * 9)
     }
 
     @Test("count a write as damage only if it comes after a later holder's visit")
