@@ -140,6 +140,17 @@ struct ScheduledJobTests {
         withExtendedLifetime(next) {}
     }
 
+    @Test("reports an interrupted run that nobody has taken over in time")
+    func neverTakenOver() async throws {
+        let first = try start { try await $0.work(for: .seconds(30)) }
+        await after(seconds: 61)
+        await first.stop()
+        await after(seconds: 300)
+        let next = try start()
+        #expect(await after(seconds: 1) == ["Skipped 31", "Succeeded 36"])
+        await next.stop()
+    }
+
     @Test("is not delayed by a node that hangs")
     func hungNode() async throws {
         let instance = try start()

@@ -20,6 +20,12 @@ struct JobCommandTests {
         await job.expect(exit: 0)
     }
 
+    @Test("A start that has waited beyond its period does the run that is due then")
+    func superseded() async throws {
+        cluster.onAll("SET", "r", "another client", "PX", "3000")
+        try await cluster.expect("$RUN --every 1s r -- echo runs", saying: "runs")
+    }
+
     @Test("A run that has failed three times is tried again only with more --attempts")
     func attempts() async throws {
         let job = "--once v1 --retry-delay 1ms r -- sh -c 'echo attempt $REDLOCK_ATTEMPT; exit 9'"

@@ -37,6 +37,29 @@ struct JobStoreTests {
         #expect((.seconds(80_000) ... .seconds(86_400)).contains(nodes[0].lifetime(of: key)))
     }
 
+    @Test("A body that has released its lease has not done its run")
+    func released() async throws {
+        let redlock = try await startNodes(1, on: .memory).patient()
+        await #expect(throws: RedlockError.self) {
+            try await redlock.once("job", run: ScheduledRun("a")) { await $0.lease.release() }
+        }
+        #expect(try await redlock.jobStatus(of: "job")?.lastFailure != nil)
+    }
+
+    @Test("A holder whose lease has ended while it read the record begins no attempt")
+    func lostWhileReading() async throws {
+        let nodes = try await startNodes(1, on: .redis)
+        let (redlock, events) = try nodes.observed()
+        nodes.occupy("job:redlock-job", for: .seconds(600))
+        let call = Task { try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(60)) { _ in } }
+        await events.wait(for: .acquired)
+        nodes.delete("job")
+        await events.wait(for: .lost)
+        nodes.delete("job:redlock-job")
+        #expect(await #expect(throws: RedlockError.self) { try await call.value }?.code == .expired)
+        #expect(try await redlock.jobStatus(of: "job") == nil)
+    }
+
     @Test("A foreign value in the place of a record stops a job only if too few other nodes are left")
     func foreignValue() async throws {
         let nodes = try await startNodes(3, on: .redis)
@@ -46,6 +69,10 @@ struct JobStoreTests {
         nodes.occupy("b:redlock-job", for: .seconds(600))
         let error = await #expect(throws: RedlockError.self) { try await redlock.jobStatus(of: "b") }
         #expect(error?.description.contains("'b:redlock-job' holds no job record; delete it") == true)
+        let refusal = await #expect(throws: RedlockError.self) {
+            try await redlock.once("b", run: ScheduledRun("1"), ttl: .seconds(5), waitingUpTo: .seconds(60)) { _ in }
+        }
+        #expect(refusal?.code == .unavailable)
         nodes.delete("b:redlock-job")
         #expect(try await redlock.jobStatus(of: "b") == nil)
     }
