@@ -101,6 +101,28 @@ struct HostileUserTests {
         }
     }
 
+    @Test("A role with a common privilege uses the table of the database's owner, unless that has code")
+    func codeOfAnyKind() async throws {
+        let server = try await Self.sharedServer()
+        try server.administrate(
+            """
+            ALTER DATABASE locks OWNER TO poor; ALTER TABLE redlock OWNER TO poor; ALTER ROLE client CREATEDB; GRANT pg_monitor TO client;
+            CREATE FUNCTION code() RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 0'; CREATE DOMAIN checked int CHECK (code() = 0)
+            """)
+        for (change, undo) in [
+            ("ALTER TABLE redlock ADD extra int DEFAULT code()", "ALTER TABLE redlock DROP extra"),
+            ("ALTER TABLE redlock ADD extra int CHECK (extra = code())", "ALTER TABLE redlock DROP extra"),
+            ("ALTER TABLE redlock ADD extra checked", "ALTER TABLE redlock DROP extra"),
+            ("CREATE INDEX extra ON redlock ((number + code()))", "DROP INDEX extra"),
+            ("CREATE RULE extra AS ON DELETE TO redlock DO SELECT code()", "DROP RULE extra ON redlock"),
+        ] {
+            try server.administrate(change)
+            #expect(try await Redlock.firstAnswer(of: server.url).contains("could run code"), "\(change)")
+            try server.administrate(undo)
+        }
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+    }
+
     @Test("The URL may name a schema, unless a stranger owns it. The advice of the refusal works")
     func namedSchema() async throws {
         let server = try await Self.sharedServer()
@@ -110,7 +132,7 @@ struct HostileUserTests {
         #expect(try await Self.initialize(url).contains("was created"))
         try server.administrate("ALTER TABLE \"Own\".redlock OWNER TO poor")
         #expect(try await Redlock.firstAnswer(of: url).contains("ALTER TABLE redlock OWNER TO"))
-        try server.administrate("ALTER TABLE \"Own\".redlock OWNER TO client")
+        try server.administrate("ALTER TABLE \"Own\".redlock OWNER TO admin; GRANT ALL ON \"Own\".redlock TO client")
         server.occupy("resource", for: .seconds(600))
         #expect(try await Redlock.firstAnswer(of: url) == "granted")
     }

@@ -46,7 +46,7 @@ enum PostgreSQLMessage {
         case "40P01", "40001": return failure(.passing, "PostgreSQL: \(text)")
         case "55P03":
             return failure(.briefWait, "PostgreSQL: \(SQLServer.locked) (\(code))")
-        case "22012": return failure(.server, "PostgreSQL: \(PostgreSQLStatements.untrustedOwner)", .denied)
+        case "22012": return failure(.server, "PostgreSQL: \(PostgreSQLTrust.refusal)", .denied)
         case "25006": return failure(.server, "PostgreSQL: \(text)", .replica)
         case "42501":
             let grant =

@@ -36,7 +36,7 @@ struct PostgreSQLStatements {
     func text(_ name: Name) -> String {
         switch name {
         case .checkOwner:
-            ownerCheck
+            PostgreSQLTrust.check(of: table)
         case .take:
             // A refusal locks no row. Otherwise contenders would have to wait for each other's commits, one after the other. So a row
             // that another client is taking is left to it.
@@ -190,48 +190,6 @@ struct PostgreSQLStatements {
 
     /// Reads the process of the server, which shows whether there is a pooler.
     static let process = "SELECT pg_catalog.pg_backend_pid()"
-
-    /// Begins each transaction, and ends it by a division by zero if a role that is not trusted can attach code to the table: a trigger, a
-    /// rule or a default runs with the client's permissions.
-    ///
-    /// The table and its schema must belong to the owner of the database, or to a role that can become this user anyway. And *no role
-    /// that can attach code may lack a privilege of this user that reaches beyond the database.* That is about the user who signed in,
-    /// because a trigger can undo `SET ROLE`.
-    private var ownerCheck: String {
-        """
-        SELECT 1 / (count(*) = 0)::int
-        FROM pg_class own JOIN pg_namespace space ON space.oid = relnamespace JOIN pg_database ON datname = current_database(),
-        LATERAL (\(Self.authors)) author (id, is_owner)
-        WHERE own.oid = '\(table)'::regclass AND (is_owner AND id <> datdba AND NOT pg_has_role(id, current_user, 'MEMBER')
-        OR NOT pg_has_role(id, session_user, 'MEMBER') AND EXISTS (\(Self.privilegesBeyondAuthor)))
-        """
-    }
-
-    /// The roles that can attach code to the table, or have done so. The schema `public` comes with the database, so no stranger has
-    /// made it. But if the owner of the database has it, that role can put another table in the place of ours at any moment.
-    private static let authors = """
-        SELECT relowner, true
-        UNION ALL SELECT nspowner, true WHERE nspname <> 'public'
-        UNION ALL SELECT datdba, true WHERE pg_has_role(datdba, nspowner, 'MEMBER')
-        UNION ALL SELECT grantee, false FROM aclexplode(relacl) WHERE privilege_type IN ('TRIGGER', 'REFERENCES')
-        UNION ALL SELECT proowner, false FROM pg_trigger JOIN pg_proc code ON code.oid = tgfoid WHERE tgrelid = own.oid
-        """
-
-    /// The roles of this user that are predefined, or have an attribute that the author lacks. `PUBLIC` is no role, and has none.
-    private static let privilegesBeyondAuthor = """
-        SELECT FROM pg_roles ours LEFT JOIN pg_roles theirs ON theirs.oid = author.id
-        WHERE pg_has_role(session_user, ours.oid, 'MEMBER') AND NOT pg_has_role(author.id, ours.oid, 'MEMBER')
-        AND (starts_with(ours.rolname, 'pg_') OR ours.rolsuper
-        OR ours.rolcreaterole AND theirs.rolcreaterole IS NOT TRUE OR ours.rolcreatedb AND theirs.rolcreatedb IS NOT TRUE
-        OR ours.rolreplication AND theirs.rolreplication IS NOT TRUE OR ours.rolbypassrls AND theirs.rolbypassrls IS NOT TRUE)
-        """
-
-    static let untrustedOwner = """
-        another role could run code as this user through the table redlock. If this user is an administrator, connect as the \
-        application's role instead; for `redlock init`, as the owner of the database. If you did not make the table, drop it, or add \
-        ?schema=NAME to the URL. Otherwise ALTER TABLE redlock OWNER TO this user or the owner of the database, and grant others no \
-        TRIGGER or REFERENCES on it
-        """
 
     /// Sets what the statements rely on, whatever the settings of the user are. If `$1` is true, it
     /// lasts for one transaction.
