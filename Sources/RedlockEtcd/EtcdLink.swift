@@ -158,7 +158,11 @@ extension EtcdLink {
             guard value.integer("ID") == id, let granted = value.integer("TTL"), granted >= ttl else {
                 return end(EtcdFailure(text: "it grants no lease of \(ttl) s"))
             }
-            if session?.hasUser == true { anchor(lease: id, seconds: seconds) } else { queue.endGrant(seconds) }
+            if session?.hasUser == true {
+                anchor(lease: id, seconds: seconds, grantedTTL: granted)
+            } else {
+                queue.endGrant(seconds)
+            }
         } failed: { [self] kind, failure in
             queue.failGrant(seconds, kind, failure.text)
         }
@@ -166,21 +170,21 @@ extension EtcdLink {
 
     /// Protects a new lease from other users of the cluster.
     ///
-    /// Any user may revoke a lease without keys, and create its ID again with a shorter TTL. The rule: *a lock gets a lease only after etcd has
+    /// Any user may revoke a lease without keys, and create its ID again with another TTL. The rule: *a lock gets a lease only after etcd has
     /// confirmed its TTL with a key of ours attached.* To ask afterwards would be too late for a renewal, which gives up the earlier lease.
-    private func anchor(lease id: Int64, seconds: Int64) {
+    private func anchor(lease id: Int64, seconds: Int64, grantedTTL: Int64) {
         ask("/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.put(EtcdKeys.anchor(of: id), [], lease: id)])) {
             [self] _, _ in
-            confirm(lease: id, seconds: seconds)
+            confirm(lease: id, seconds: seconds, grantedTTL: grantedTTL)
         } failed: { [self] kind, failure in
             queue.failGrant(seconds, kind, failure.text)
         }
     }
 
-    private func confirm(lease id: Int64, seconds: Int64) {
+    private func confirm(lease id: Int64, seconds: Int64, grantedTTL: Int64) {
         ask("/v3/lease/timetolive", .record(["ID": .string(String(id)), "keys": true])) { [self] value, _ in
             let isAnchored = value.elements(of: "keys").contains(.string(Base64.encode(EtcdKeys.anchor(of: id))))
-            guard isAnchored, let ttl = value.integer("grantedTTL"), ttl >= seconds + EtcdLease.sharing else {
+            guard isAnchored, value.integer("grantedTTL") == grantedTTL else {
                 return queue.failGrant(
                     seconds, .other, "another user of etcd has revoked or replaced this client's lease")
             }

@@ -69,7 +69,7 @@ struct EtcdTests {
         await redlock.shutdown()
     }
 
-    @Test("A lease that another user replaces by a shorter one neither gets a lock nor shortens one")
+    @Test("A lease that another user replaces neither gets a lock nor shortens one")
     func replacedLease() async throws {
         let server = try await EtcdServer.start()
         let isHostile = Locked(false)
@@ -90,7 +90,7 @@ struct EtcdTests {
         let redlock = try Redlock.patient(["etcd://client:secret@127.0.0.1:\(proxy.ports[0])"])
         let lease = try await redlock.acquire("held", ttl: .seconds(600), autoRenew: false)
         isHostile.withLock { $0 = true }
-        #expect(await Self.refusal(of: redlock, ttl: .seconds(700)).contains("replaced this client's lease"))
+        #expect(await Self.refusal(of: redlock, ttl: .seconds(30)).contains("replaced this client's lease"))
         await #expect(throws: RedlockError.self) { try await lease.extend(ttl: .seconds(800)) }
         #expect(server.lifetime(of: "held") > .seconds(60))
         isHostile.withLock { $0 = false }
