@@ -12,13 +12,15 @@ extension Redlock {
         }
     }
 
-    /// Copies a record of a job to the nodes that lack it. Returns whether a quorum of each list has it now.
+    /// Copies a record of a job to the nodes that lack it. Returns whether a quorum of each list has it now. With one
+    /// list, every node must have it, because it is not known which one is new.
     package func carryOver(record name: [UInt8], of job: [UInt8]) async -> Bool {
         let lock = configuration.keyPrefixBytes + job
         let reading = await readRecord(under: configuration.keyPrefixBytes + name, of: lock)
         guard majority.isMet(by: reading.votes.granting) else { return false }
         guard !reading.writeBacks.isEmpty else { return true }
-        return majority.isMet(by: await ask(.send(reading.writeBacks), inPartitionOf: lock).map(\.vote).granting)
+        let storing = await ask(.send(reading.writeBacks), inPartitionOf: lock).map(\.vote).granting
+        return lists.isEmpty ? storing.count == nodes.count : majority.isMet(by: storing)
     }
 
     /// Copies the minimum holds and long locks of resources to the nodes that lack them.

@@ -14,6 +14,7 @@ enum CarryOverCommand {
             Give both lists of nodes: REDLOCK_NODES='old,old,old | new,new,new'.
             With one list, it fills a server that was replaced by an empty one.
             It searches the nodes by SCAN; RESOURCE limits it. It can be run again.
+            From SQL or etcd, it copies only the latest run and success of each RESOURCE.
             exit: 0 the new list has everything, 64 wrong arguments, 69 incomplete
             """,
         run: { try await run($0) })
@@ -39,6 +40,9 @@ enum CarryOverCommand {
                 return fail("only Redis nodes can be searched; name the resources")
             }
             guard canSearch else {
+                Console.complain(
+                    "redlock admin carry-over: these nodes cannot be searched, so of each job only the latest run and the last success are copied"
+                )
                 var names = named
                 for name in named { names += try await readOnlyClient.redlock.recordNames(of: Resource(bytes: name)) }
                 return try await copy(names, readOnlyClient.redlock, recovery)

@@ -87,13 +87,13 @@ struct EventLog: Sendable {
             if let node = event.node { Console.complain("redlock: \(node): \(Self.words(event.reason))") }
         case .runFailed:
             let next =
-                event.code == .attemptsExhausted ? "no attempt is left" : "the next start of this run tries again"
+                event.code == .attemptsExhausted ? "no attempt is left" : "the run can be started again"
             Console.complain(
                 "redlock: attempt \(event.attempt) of run '\((event.run ?? "").excerpt())' failed: \(event.reason); \(next)"
             )
         case .runDelayed:
             Console.complain(
-                "redlock: the last attempt has failed; retrying in \(LockStatus.seconds(event.remaining ?? .zero))")
+                "redlock: the previous attempt has failed; retrying in \(LockStatus.seconds(event.remaining ?? .zero))")
         case .runSkipped: Console.complain("redlock: skipped run \(event.run ?? ""): \(event.reason)")
         case .noProgress: Console.complain("redlock: \(event.reason)")
         default: break

@@ -24,7 +24,7 @@ struct OnceOptions: Sendable {
         .init("every", .text("PERIOD"), "once for each period, with an offset in UTC: 15m, 1d+3h"),
         .init("once", .text("NAME"), "once for this name, such as a date or a version"),
         .init("once-for", .text("TIME"), "how long the nodes remember the run, at least (1d)"),
-        .init("once-ok", "exit with 0 if it is done (77) or runs elsewhere (75)"),
+        .init("once-ok", "exit with 0 if it is done, skipped or runs elsewhere"),
         .init("attempts", .text("COUNT"), "how often a run may fail, on all machines (3)"),
         .init("retry-delay", .text("TIME"), "pause after a failure; it doubles each time (5s)"),
         .init("starting-deadline", .text("TIME"), "skip a run not begun by then (none)"),

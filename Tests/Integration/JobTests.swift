@@ -136,6 +136,15 @@ struct JobTests {
         try await old.expect(carry, exits: 69, saying: "too few of the old nodes")
     }
 
+    @Test("carry-over with one list fails while a node lacks a record")
+    func carryOverToOneNode() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        try await cluster.expect("$RUN --once 1 a -- true")
+        TestNodes(cluster)[0].deleteAll()
+        TestNodes(cluster)[0].refuse(.outOfMemory)
+        try await cluster.expect("$R admin carry-over $LOOK", exits: 69)
+    }
+
     @Test("carry-over copies more locks than one of its steps takes")
     func carryOverInSteps() async throws {
         let (old, new) = (try await startCluster(nodes: 1), try await startCluster(nodes: 1))

@@ -6,7 +6,7 @@ internal import RedlockPlatform
 /// The driver times it, so that it follows the instance's clock, ends at a shutdown, and counts as waiting.
 final class Pause: Sendable {
     let end: Instant
-    /// Whether a cancellation or the beginning of a shutdown ends it.
+    /// Whether it ends at once in a task that is cancelled, and during a shutdown. The beginning of a shutdown ends every pause.
     let isInterruptible: Bool
     /// Called on the event loop if the whole time has passed.
     fileprivate let onExpiry: @Sendable () -> Void
