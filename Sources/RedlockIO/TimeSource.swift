@@ -66,7 +66,8 @@ package final class ManualTime: Sendable {
         while case let tasks = state.withLock({ $0.tasks }).filter({ $0 !== PacedTask.current }), !tasks.isEmpty {
             let start = ContinuousClock.now
             guard !tasks.contains(where: { $0.holdsClock(since: start) }) else {
-                try? await Task.sleep(for: .microseconds(100))
+                // A task that is cancelled cannot sleep, but must still let the others run.
+                do { try await Task.sleep(for: .microseconds(100)) } catch { await Task.yield() }
                 continue
             }
             // Twice, because a release in one loop notifies a waiter in another.

@@ -23,10 +23,12 @@ struct JobWeekTests {
         if minute.isMultiple(of: 17) || minute.isMultiple(of: 5) && run.attempt == 1 { throw Broken() }
     }
 
-    /// `make test-all` takes a week, and `make test` three hours.
+    /// `make test-all` simulates a day, and `make test` three hours. A week takes too long for them: set `REDLOCK_JOB_DAYS=7`, and
+    /// run `swift test --filter JobWeekTests`.
     @Test("never runs twice at once, and each run is done once, or is reported as failed or skipped")
     func week() async throws {
-        let minutes: Int64 = isThorough ? 7 * 1_440 : 180
+        let days = unsafe getenv("REDLOCK_JOB_DAYS").flatMap { unsafe Int64(String(cString: $0)) }
+        let minutes = days.map { $0 * 1_440 } ?? (isThorough ? 1_440 : 180)
         let nodes = InMemoryNodes(3, clock: clock)
         func start() throws -> JobInstance {
             try JobInstance(on: nodes, schedule: .every(.seconds(60)), events: events, body: body)
