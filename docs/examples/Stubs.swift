@@ -3,8 +3,9 @@
 let (payer, payee, environment, vault) = (1, 2, [String: String](), Vault())
 
 func charge() async throws {}
+func migrate() async throws {}
 func plan(_ token: Int64) async throws {}
-func report() async throws {}
+func report(named name: String = "") async throws {}
 func transfer() async throws {}
 func write() async throws {}
 
