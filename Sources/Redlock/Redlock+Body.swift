@@ -31,7 +31,7 @@ extension Redlock {
         let held = HeldLeases.ofThisTask + [lease]
         let executor = preferredExecutor()
         return await withoutActuallyEscaping(body) { body in
-            // Until the new task is watched, there are two that run.
+            // A manual clock must stand still until a loss can cancel the new task.
             let paced = PacedTask.current
             paced?.resume()
             // The task runs on the actor, because it captures `isolation`.

@@ -37,7 +37,7 @@ final class EtcdSession {
         (self.client, user, password, server) = (client, other.user, other.password, other.server)
     }
 
-    /// Without one, the cluster checks no permissions.
+    /// A cluster that accepts a client without a user checks no permissions.
     var hasUser: Bool { user != nil }
 
     /// Takes the credentials for the next time that it signs in.

@@ -12,7 +12,7 @@ package struct RunRequest: Sendable {
     package let retryDelay: Int64
     /// For how long the nodes remember the run, at least.
     package let memory: Int64
-    /// A run that nobody has begun is skipped later than this after the due time; nil for no limit.
+    /// How long after the due time the first attempt may begin; nil for no limit.
     package var startingDeadline: Int64?
     /// Since when this process follows the schedule; nil if somebody else has started it for this run.
     package var scheduledSince: Int64?

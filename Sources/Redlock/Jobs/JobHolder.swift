@@ -9,7 +9,6 @@ package struct JobHolder<Held: Lease>: Sendable {
 
     package let lease: Held
     private var machine: JobMachine
-    private var redlock: Redlock { lease.redlock }
     private var clock: MonotonicClock { lease.driver.clock }
 
     /// - Parameter now: Milliseconds since 1970.

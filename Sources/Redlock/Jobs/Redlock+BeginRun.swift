@@ -14,7 +14,7 @@ package enum RunStart<Held: Lease>: Sendable {
 extension Redlock {
     /// Waits for the job's lock and for the pause after a failure, and begins an attempt if one is due.
     ///
-    /// A success is believed without the lock, so that a run which is done does not wait for another one.
+    /// It looks for a stored success first, so that a run which is done does not wait for the lock.
     package func beginRun<Held>(_ request: inout JobRequest, _ kind: LockKind<Held>, _ wait: inout Wait) async throws
         -> RunStart<Held>
     {
