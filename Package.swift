@@ -179,12 +179,12 @@ if Context.environment["REDLOCK_WIRE_TESTS_ONLY"] != nil {
     package.targets.removeAll { ["RedlockCommandTests", "RedlockCoreTests"].contains($0.name) }
 }
 
-// `redlock-sim mutants` and `mutate` build with changed copies of the core, the jobs and the node model.
+// `redlock-sim mutants` builds with changed copies of the core, the jobs and the node model.
 if let folder = Context.environment["REDLOCK_MUTATED_SOURCES"] {
     for target in package.targets where ["RedlockCore", "RedlockJobs", "RedlockNodeModel"].contains(target.name) {
         target.path = "\(folder)/\(target.name)"
     }
-    package.targets.removeAll { $0.isTest && !["RedlockAPITests", "RedlockCoreTests"].contains($0.name) }
+    package.targets.removeAll { $0.isTest }
 }
 
 // For .ci/fuzz. libFuzzer has the `main`, so this target links only with it.

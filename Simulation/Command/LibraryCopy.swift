@@ -25,7 +25,7 @@ struct LibraryCopy {
         for module in ["RedlockCore", "RedlockJobs", "RedlockNodeModel"] {
             let files = try ChildProcess.run(["find", "Sources/\(module)", "-name", "*.swift", "-printf", "%P\\n"])
             guard files.status == .exited(0) else {
-                throw UsageError("this builds a copy of the library, so start it in the repository")
+                throw UsageError("mutants are built from the library's sources; run this in the root of the repository")
             }
             sources += try files.lines.sorted().map {
                 Source(module: module, path: $0, text: try File.text("Sources/\(module)/\($0)"))
@@ -44,20 +44,14 @@ struct LibraryCopy {
         if (try? File.text(path)) != text { try File.write(text, to: path) }
     }
 
-    func tryToBuild(_ arguments: [String]) throws -> ChildProcess.Outcome {
-        let settings = ["REDLOCK_MUTATED_SOURCES=\(folder)", "SWIFT_DETERMINISTIC_HASHING=1"]
-        return try ChildProcess.run(["env"] + settings + ["swift", "build", "--scratch-path", folder] + arguments)
-    }
-
-    func build(_ arguments: String...) throws {
-        let output = try tryToBuild(arguments)
-        guard output.status == .exited(0) else { throw Self.failure(output) }
-    }
-
-    static func failure(_ output: ChildProcess.Outcome) -> File.Failure {
+    private func buildSimulator() throws {
+        let output = try ChildProcess.run([
+            "env", "REDLOCK_MUTATED_SOURCES=\(folder)", "SWIFT_DETERMINISTIC_HASHING=1", "swift", "build",
+            "--scratch-path", folder, "-c", "release", "--product", "redlock-sim", "-Xswiftc", "-DMUTANTS",
+        ])
+        guard output.status != .exited(0) else { return }
         let errors = output.lines.filter { $0.contains("error") }.prefix(10)
-        return File.Failure(
-            description: "the changed copy of the library does not build:\n" + errors.joined(separator: "\n"))
+        throw File.Failure(description: "could not build the mutants:\n" + errors.joined(separator: "\n"))
     }
 
     /// Unless this program has the patches of the mutants: builds a simulator that has them, and runs this command line in it.
@@ -73,7 +67,7 @@ struct LibraryCopy {
         try copy.write(Mutant.switchSource, as: "Switch.swift")
         Console.complain(
             "redlock-sim: building a simulator with the mutants in \(copy.folder); the first time takes minutes")
-        try copy.build("-c", "release", "--product", "redlock-sim", "-Xswiftc", "-DMUTANTS")
+        try copy.buildSimulator()
         let program = "\(copy.folder)/release/redlock-sim"
         unsafe execv(program, CommandLine.unsafeArgv)
         throw File.Failure(description: "cannot run \(program)")

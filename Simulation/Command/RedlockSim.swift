@@ -13,7 +13,7 @@ enum RedlockSim {
         [
             RunCommand.subcommand, SweepCommand.sweep, ReplayCommand.replay,
             ReplayCommand.shrink, ReplayCommand.explain, ScenarioCommand.subcommand, MutantCommand.subcommand,
-            MutateCommand.subcommand, SweepCommand.determinism, ExploreCommand.subcommand,
+            SweepCommand.determinism, ExploreCommand.subcommand,
             ExperimentCommand.subcommand, LiveCommand.subcommand,
         ])
 

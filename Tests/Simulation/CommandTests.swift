@@ -27,7 +27,7 @@ struct CommandTests {
             ("run --fault nodes=0", 64), ("sweep", 64), ("sweep --seeds 0", 64), ("replay", 64),
             ("replay /nowhere/at-all.json", 64),
             ("shrink SCENARIO", 64), ("scenario run nonsense", 64),
-            ("explore nonsense", 64), ("explore --depth 0", 64), ("mutate --count 0", 64),
+            ("explore nonsense", 64), ("explore --depth 0", 64),
         ] as [(String, Int32)])
     func exitCodes(line: String, expected: Int32) throws {
         try check(line, expected)
