@@ -82,7 +82,10 @@ let command: [Target] = [
 
 let simulation: [Target] = [
     .target(
-        name: "RedlockSimulation", dependencies: ["RedlockCore", "RedlockJobs", "RedlockJSON", "RedlockNodeModel"],
+        name: "RedlockSimulation",
+        dependencies: [
+            "RedlockCommandSupport", "RedlockCore", "RedlockJobs", "RedlockJSON", "RedlockNodeModel", "RedlockPlatform",
+        ],
         path: "Simulation/Library"),
     // Real servers of every store on this machine, and a proxy that disturbs connections to them.
     .target(

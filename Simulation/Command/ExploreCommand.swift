@@ -5,7 +5,7 @@ import RedlockSimulation
 /// `explore`: tries every set of a few deviations in small runs.
 enum ExploreCommand {
     static let subcommand = Subcommand(
-        "explore", operands: "[NAME...]", summary: "tries every set of a few deviations in small runs",
+        "explore", operands: "[NAME...]", summary: "tries a fault at every message of a few small runs",
         options: [
             .init("depth", .text("N"), "deviations in a run: 1 to 4 (2)"), .mutant, .jobs, .timeLimit, .saveFolder,
         ],
@@ -21,31 +21,29 @@ enum ExploreCommand {
         for simulation in named.isEmpty ? SmallSimulation.all : named {
             let root = Branch(simulation, mutant: mutant?.name)
             let branches = root.visit().branches
-            let total = await Parallel.run(
-                count: branches.count, jobs: jobs, start: { Exploration() },
-                progress: { Console.progress("\(simulation.name): \($0) of \(branches.count) first deviations") },
+            let total = try await Parallel.run(
+                count: branches.count, of: "branches of \(simulation.name)", jobs: jobs, start: Exploration(),
                 work: { number, total in
                     total.explore(branches[number], depth: depth - 1) { deadline.map { $0 <= .now } ?? false }
                     return total.failure == nil
                 },
                 add: { $0.add($1) })
-            Console.endProgress()
             if let failure = total.failure { return try report(failure, simulation, saveIn: arguments.value("save")) }
             Console.say(
                 "\(simulation.name): \(Format.grouped(total.runs)) runs, \(Format.grouped(total.steps)) steps, depth \(depth), "
                     + (total.isCut ? "stopped at the time limit" : "complete")
-                    + "; \(Format.grouped(total.merged)) branches merged, \(Format.grouped(total.explained)) runs inconclusive"
+                    + "; \(Format.grouped(total.merged)) branches merged, \(Format.grouped(total.explained)) runs outside the guarantee"
             )
             if total.isCut { exitCode = .inconclusive }
         }
-        Console.say("no violation. Not covered: more deviations, clocks, adoption, other kinds of locks, other stores")
+        Console.say("No bug found. Not covered: more deviations, clocks, adoption, other kinds of locks, other stores")
         return exitCode
     }
 
     private static func simulation(_ name: String) throws -> SmallSimulation {
         guard let simulation = SmallSimulation.all.first(where: { $0.name == name }) else {
             throw UsageError(
-                "there is no run '\(name)'; take \(SmallSimulation.all.map(\.name).joined(separator: ", "))")
+                "there is no run '\(name)'; there are \(SmallSimulation.all.map(\.name).joined(separator: ", "))")
         }
         return simulation
     }
@@ -55,12 +53,12 @@ enum ExploreCommand {
     {
         let violation = failure.violation
         Console.say("\(simulation.name): \(violation.oracle.rawValue) at \(Format.seconds(violation.at))")
-        for line in [violation.message] + failure.schedule.faults.map(\.sentence) { Console.say("  " + line) }
+        Console.say(([violation.message] + failure.schedule.faults.map(\.sentence)).map { "  " + $0 })
         if let folder {
             let path = "\(folder)/\(violation.oracle.rawValue)-\(simulation.name).json"
             try File.write(failure.schedule.json.pretty, to: path)
             Console.say("  redlock-sim replay \(path)")
         }
-        return violation.oracle.isLiveness ? .liveness : .safety
+        return ExitCode(violation)
     }
 }

@@ -1,3 +1,4 @@
+import RedlockCommandSupport
 import RedlockHost
 internal import RedlockJSON
 import RedlockPlatform
@@ -54,9 +55,11 @@ enum File {
         }
     }
 
-    /// Makes a folder, unless it exists.
+    /// Makes a folder, unless it exists. Throws if no file can be written there.
     static func makeFolder(_ path: String) throws(Failure) {
-        guard unsafe mkdir(path, 0o755) == 0 || errno == EEXIST else { throw failure("cannot make", path) }
+        guard unsafe mkdir(path, 0o755) == 0 || errno == EEXIST, unsafe access(path + "/.", W_OK) == 0 else {
+            throw failure("cannot create the folder", path)
+        }
     }
 
     /// Returns the paths of the `.json` files in a folder, sorted by name; none if there is no such folder.
@@ -66,5 +69,12 @@ enum File {
 
     private static func failure(_ what: String, _ path: String) -> Failure {
         Failure(description: "\(what) \(path): \(unsafe String(cString: strerror(errno)))")
+    }
+}
+
+extension Arguments {
+    /// Writes the file that an option names, if it is given.
+    func write(_ text: @autoclosure () -> String, toFileOf option: String) throws {
+        if let path = value(option) { try File.write(text(), to: path) }
     }
 }

@@ -20,8 +20,8 @@ enum LiveScenarioCommand {
         let times = try arguments.number("times", 1...1_000, otherwise: 1)
         let stretch = Int64(try arguments.number("stretch", 1...100, otherwise: Int(Schedule.usualStretch)))
         let jobs = try arguments.number("jobs", 1...64, otherwise: 4)
-        for option in ["html", "trace", "save"] where arguments.has(option) {
-            throw UsageError("--\(option) of a live run: redlock-sim live --scenario NAME --\(option) FILE")
+        for option in RunCommand.outputs.map(\.name) where arguments.has(option) {
+            throw UsageError("--live writes no files; use redlock-sim live --scenario NAME --\(option) FILE")
         }
         Interruption.watch()
         let live = scenarios.filter { $0.obstacle == nil }
@@ -63,7 +63,7 @@ enum LiveScenarioCommand {
     private static func report(_ scenarios: [Scenario], _ trials: [[Trial]], _ times: Int) -> ExitCode {
         let width = scenarios.reduce(0) { max($0, $1.name.count) }
         func row(_ cells: [String]) -> String {
-            let padded = zip(cells, [width, 13, 13]).map { cell, width in
+            let padded = zip(cells, [width, 17, 17]).map { cell, width in
                 cell + String(repeating: " ", count: max(0, width - cell.count))
             }
             return (padded + cells.dropFirst(3)).joined(separator: "  ")

@@ -1,37 +1,48 @@
+import RedlockCommandSupport
 import RedlockPlatform
 import Synchronization
 
-/// Hands out numbers to threads, one thread for each job.
+/// Hands out numbers to threads, one thread for each job, and shows the progress on a terminal.
 enum Parallel {
     static let cores = max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))
 
-    /// Calls `work` for every number below `count`. Each job has its own total; at the end, the totals are added up.
+    /// Calls `work` for every number below `count`, until it throws or returns false. Each job has its own total; at the end, the
+    /// totals are added up.
     static func run<Total: Sendable>(
-        count: Int, jobs: Int, until deadline: ContinuousClock.Instant? = nil, start: @escaping @Sendable () -> Total,
-        progress: @escaping @Sendable (Int) -> Void = { _ in },
-        work: @escaping @Sendable (Int, inout Total) -> Bool, add: (inout Total, Total) -> Void
-    ) async -> Total {
+        count: Int, of noun: String, jobs: Int, start: Total,
+        work: @escaping @Sendable (Int, inout Total) throws -> Bool, add: (inout Total, Total) -> Void
+    ) async throws -> Total {
         let next = Counter()
-        var sum = start()
-        await withTaskGroup(of: Total.self) { group in
-            for job in 0..<jobs {
+        defer { Console.endProgress() }
+        return try await withThrowingTaskGroup(of: Total.self) { group in
+            for _ in 0..<jobs {
                 group.addTask {
-                    var total = start()
-                    while true {
-                        let number = next.take()
-                        guard number < count else { return total }
-                        if let deadline, number % 16 == 0, ContinuousClock.now >= deadline { return total }
-                        if job == 0, number % 64 < jobs { progress(number) }
-                        guard work(number, &total) else {
-                            next.stop()
-                            return total
-                        }
+                    defer { next.stop() }
+                    var total = start
+                    while case let number = next.take(), number < count {
+                        Console.progress("\(number) of \(count) \(noun)")
+                        guard try work(number, &total) else { break }
                     }
+                    return total
                 }
             }
-            for await total in group { add(&sum, total) }
+            var sum = start
+            for try await total in group { add(&sum, total) }
+            return sum
         }
-        return sum
+    }
+
+    /// The results come in any order.
+    static func map<Result: Sendable>(
+        count: Int, of noun: String, jobs: Int, _ work: @escaping @Sendable (Int) throws -> Result
+    ) async throws -> [Result] {
+        try await run(
+            count: count, of: noun, jobs: jobs, start: [],
+            work: { number, results in
+                results.append(try work(number))
+                return true
+            },
+            add: { $0 += $1 })
     }
 
     private final class Counter: Sendable {

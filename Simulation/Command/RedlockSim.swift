@@ -6,24 +6,19 @@ import RedlockSimulation
 /// The command `redlock-sim`. The first argument names the subcommand.
 enum RedlockSim {
     static let program = Program(
-        "redlock-sim", summary: "runs the lock's own code in simulated and real failures", version: version,
+        "redlock-sim", summary: "runs the lock's own code against simulated and real faults", version: version,
         notes: """
-            exit: 0 as expected, 1 safety, 2 inconclusive, 3 liveness
+            Exit code of a run: 0 within the guarantee, 2 outside the guarantee,
+            1 a bug in exclusion, 3 a bug in progress, 64 wrong usage.
             """,
         [
-            RunCommand.subcommand, SweepCommand.sweep, ReplayCommand.replay,
-            ReplayCommand.shrink, ReplayCommand.explain, ScenarioCommand.subcommand, MutantCommand.subcommand,
-            SweepCommand.determinism, ExploreCommand.subcommand,
-            ExperimentCommand.subcommand, LiveCommand.subcommand,
+            RunCommand.subcommand, ExperimentCommand.subcommand, RunCommand.faults, ScenarioCommand.subcommand,
+            LiveCommand.subcommand,
+        ],
+        forMaintainers: [
+            SweepCommand.sweep, ReplayCommand.replay, ReplayCommand.shrink, MutantCommand.subcommand,
+            ExploreCommand.subcommand, SweepCommand.determinism,
         ])
-
-    static func profile(_ arguments: Arguments) -> Profile {
-        arguments.value("profile").flatMap { Profile(rawValue: $0) } ?? .tolerated
-    }
-
-    static func first(_ arguments: Arguments) throws(UsageError) -> UInt64 {
-        UInt64(try arguments.number("first", 0...(Int.max / 2), otherwise: 0))
-    }
 
     static func jobs(_ arguments: Arguments) throws(UsageError) -> Int {
         try arguments.number("jobs", 1...1_024, otherwise: Parallel.cores)
@@ -58,36 +53,28 @@ enum RedlockSim {
         }
     }
 
-    static func exitCode(_ outcome: Outcome) -> ExitCode {
-        switch outcome.verdict {
-        case .held: .asExpected
-        case .inconclusive: .inconclusive
-        case .violated: outcome.worst!.oracle.isLiveness ? .liveness : .safety
-        }
-    }
 }
 
 /// Options that several subcommands take.
 extension Option {
-    static let seeds = Option("seeds", .text("N"), "number of seeds")
-    static let first = Option("first", .text("N"), "the first seed (0)")
     static let jobs = Option("jobs", .text("J"), "number of threads (one for each core: \(Parallel.cores))")
-    static let profile = Option(
-        "profile", .choice("PROFILE", Profile.allCases.map(\.rawValue)),
-        "faults: \(Profile.allCases.map(\.rawValue).joined(separator: ", ")) (tolerated)")
     static let mutant = Option("mutant", .text("NAME"), "break this rule; `mutants --list` names the rules")
     static let timeLimit = Option("time-limit", .text("TIME"), "stop after this time: 60s, 2m")
     static let stretch = Option(
         "stretch", .text("S"), "slow real runs down by this factor (\(Schedule.usualStretch))")
     static let tls = Option("tls", "connect the clients by TLS")
     static let saveFolder = Option("save", .outputFolder("FOLDER"), "save the schedules of failures")
-    static let saveFile = Option("save", .output("FILE"), "save the schedule")
+    static let saveFile = Option(
+        "save", .output("FILE"), "save the run in the internal format of `replay` and `shrink`")
     static let trace = Option("trace", .output("FILE"), "write every step as a line of JSON")
-    static let html = Option("html", .output("FILE"), "write the run as a web page")
+    static let html = Option("html", .output("FILE"), "write the timeline as a web page")
     static let json = Option("json", .output("FILE"), "write the result as JSON")
 }
 
 extension Console {
+    static func say(_ lines: [String]) {
+        for line in lines { say(line) }
+    }
     /// Red for a violation, green for a run that held. An inconclusive run is neutral: it is no evidence against the
     /// library.
     static func styled(_ text: String, _ verdict: Verdict) -> String {

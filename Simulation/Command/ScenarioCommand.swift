@@ -5,9 +5,9 @@ import RedlockSimulation
 enum ScenarioCommand {
     static let subcommand = Subcommand(
         "scenario", operands: "list | run NAME... | run --all",
-        summary: "runs named scenarios and checks their expected results",
+        summary: "runs well-known situations, such as Kleppmann's pause",
         options: [
-            .init("all", "run all scenarios"), .trace, .html, .saveFile,
+            .init("all", "run all scenarios"), .json, .trace, .html, .saveFile,
             .init("live", "run on real servers and processes too, and compare"),
             .init("times", .text("N"), "with --live: runs of each scenario (1)"),
             .init("jobs", .text("J"), "with --live: concurrent runs (4)"), .stretch, .tls,
@@ -27,8 +27,8 @@ enum ScenarioCommand {
                     throw UsageError("--\(option) needs --live")
                 }
                 return try run(scenarios, arguments).rawValue
-            case let other:
-                throw UsageError("scenario list, or scenario run NAME...\(other.map { ", not '\($0)'" } ?? "")")
+            default:
+                throw UsageError("write `scenario list` or `scenario run NAME`")
             }
         })
 
@@ -43,32 +43,30 @@ enum ScenarioCommand {
     }
 
     private static func list() {
-        for scenario in Scenario.all {
-            Console.say("\(scenario.name): \(scenario.summary) → \(scenario.expectation)")
+        let groups = Scenario.groups.map { group in
+            "\(group.title):\n" + Page.table(group.scenarios.map { ($0.name, $0.summary) }) + "\n"
         }
+        Console.say(groups + ["To see one: redlock-sim scenario run NAME --html run.html"])
     }
 
     private static func run(_ scenarios: [Scenario], _ arguments: Arguments) throws -> ExitCode {
-        if scenarios.count != 1, arguments.has("html") || arguments.has("trace") || arguments.has("save") {
-            throw UsageError("--html, --trace and --save need a single scenario")
+        if scenarios.count > 1, let output = RunCommand.outputs.map(\.name).first(where: arguments.has) {
+            throw UsageError("--\(output) needs a single scenario")
         }
         var unexpected = 0
         for scenario in scenarios {
-            var simulation = Simulation(scenario.schedule, tracing: scenarios.count == 1)
-            let outcome = simulation.run()
-            let faults = scenario.check(outcome)
-            unexpected += faults.isEmpty ? 0 : 1
-            let verdict =
-                faults.isEmpty ? Console.styled("as expected", .good) : Console.styled("NOT EXPECTED", .bad)
-            Console.say("\(verdict) \(scenario.name): \(scenario.expectation)")
-            for fault in faults { Console.say("  \(fault)") }
-            guard scenarios.count == 1 else { continue }
-            for line in Explanation.lines(scenario.schedule) + Explanation.verdict(outcome, of: scenario.schedule) {
-                Console.say("  " + line)
-            }
-            try RunOutputs.writeScheduleAndTrace(scenario.schedule, outcome, simulation.trace, for: arguments)
+            let outcome =
+                scenarios.count > 1
+                ? scenario.schedule.simulate()
+                : try RunCommand.simulate(
+                    scenario.schedule, command: "redlock-sim scenario run \(scenario.name)", arguments)
+            let differences = scenario.check(outcome)
+            guard !differences.isEmpty else { continue }
+            unexpected += 1
+            Console.say([Console.styled("FAILED \(scenario.name)", .bad)] + differences.map { "  " + $0 })
         }
-        Console.say("\(scenarios.count - unexpected) of \(scenarios.count) as expected")
+        Console.say(
+            "\(scenarios.count - unexpected) of \(Format.count(scenarios.count, "scenario")) ended as expected.")
         return unexpected == 0 ? .asExpected : .safety
     }
 }

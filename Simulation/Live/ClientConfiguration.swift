@@ -15,6 +15,8 @@ struct ClientConfiguration: Hashable, Sendable {
     /// Whether leases get fencing tokens.
     var fencing: Bool
     var quarantine: Int64
+    /// The quarantine after a loss of data, which is longer for a client that runs jobs.
+    var dataLossQuarantine: Int64
     var recovery: Int64
     var quarantines: Bool
     var watchesClocks: Bool
@@ -34,6 +36,7 @@ struct ClientConfiguration: Hashable, Sendable {
         lossMargin = options.lossMargin
         quarantine = options.quarantineTimes(of: client).request.count
         recovery = options.quarantineTimes(of: client).recovery.count
+        dataLossQuarantine = client < options.jobClients ? options.quarantineTimes(of: client).job.count : quarantine
         fencing = client < options.fencedClients
         quarantines = options.quarantineLength > 0
         watchesClocks = options.watchesClocks
@@ -51,6 +54,7 @@ struct ClientConfiguration: Hashable, Sendable {
         configuration.lossMargin = lossMargin < 0 ? nil : .nanoseconds(lossMargin)
         configuration.fencing = fencing
         configuration.automaticQuarantine = QuarantineTimes(short: Nanoseconds(quarantine), long: Nanoseconds(recovery))
+        configuration.automaticQuarantine.request = Nanoseconds(dataLossQuarantine)
         configuration.quarantine = quarantines ? .automatic : .off
         configuration.watchesClocks = watchesClocks
         configuration.fallbackDelay = .nanoseconds(fallbackDelay)
@@ -65,7 +69,7 @@ struct ClientConfiguration: Hashable, Sendable {
             "retry_delay_us": .number(retryDelay / 1_000), "retry_jitter_us": .number(retryJitter / 1_000),
             "drift_ppm": .number(driftPartsPerMillion), "loss_margin_us": .number(lossMargin / 1_000),
             "fencing": .bool(fencing), "quarantine_us": .number(quarantine / 1_000),
-            "recovery_us": .number(recovery / 1_000),
+            "recovery_us": .number(recovery / 1_000), "data_loss_quarantine_us": .number(dataLossQuarantine / 1_000),
             "quarantines": .bool(quarantines), "clock_watch": .bool(watchesClocks),
             "fallback_delay_us": .number(fallbackDelay / 1_000),
             "maximum_hold_us": .number(maximumHold / 1_000), "maximum_attempts": JSON(maximumAttempts),
@@ -81,6 +85,7 @@ struct ClientConfiguration: Hashable, Sendable {
             let retryDelay = time("retry_delay_us"), let retryJitter = time("retry_jitter_us"),
             let drift = time("drift_ppm"), let lossMargin = time("loss_margin_us"),
             let quarantine = time("quarantine_us"), let recovery = time("recovery_us"),
+            let dataLossQuarantine = time("data_loss_quarantine_us"),
             case .bool(let fencing)? = json["fencing"],
             case .bool(let quarantines)? = json["quarantines"], case .bool(let watchesClocks)? = json["clock_watch"],
             let fallbackDelay = time("fallback_delay_us"), let maximumHold = time("maximum_hold_us"),
@@ -94,6 +99,7 @@ struct ClientConfiguration: Hashable, Sendable {
         self.lossMargin = lossMargin * 1_000
         self.quarantine = quarantine * 1_000
         self.recovery = recovery * 1_000
+        self.dataLossQuarantine = dataLossQuarantine * 1_000
         self.fencing = fencing
         self.quarantines = quarantines
         self.watchesClocks = watchesClocks

@@ -5,8 +5,8 @@ enum ClientOrder: Hashable, Sendable {
     case release(worker: Int)
     case cancel(worker: Int)
     case write(worker: Int, delay: Int64)
-    /// Lock and unlock until a `stop` or `shutdown`.
-    case work
+    /// Lock and unlock until a `stop` or `shutdown`, as this client of the run that began at `start`.
+    case work(client: Int, start: Int64)
     /// Finish the work under way, release, and end.
     case stop
     /// Shut the coordinator down at once, with requests and leases still open, and end.
@@ -20,7 +20,7 @@ enum ClientOrder: Hashable, Sendable {
         case .release(let worker): "release \(worker)"
         case .cancel(let worker): "cancel \(worker)"
         case .write(let worker, let delay): "write \(worker) \(delay)"
-        case .work: "work"
+        case .work(let client, let start): "work \(client) \(start)"
         case .stop: "stop"
         case .shutdown: "shutdown"
         }
@@ -39,7 +39,7 @@ enum ClientOrder: Hashable, Sendable {
         case ("release", 1): self = .release(worker: Int(numbers[0]))
         case ("cancel", 1): self = .cancel(worker: Int(numbers[0]))
         case ("write", 2): self = .write(worker: Int(numbers[0]), delay: numbers[1])
-        case ("work", 0): self = .work
+        case ("work", 2): self = .work(client: Int(numbers[0]), start: numbers[1])
         case ("stop", 0): self = .stop
         case ("shutdown", 0): self = .shutdown
         default: return nil

@@ -15,15 +15,16 @@ package enum ClientProcess {
     /// Runs until an order to stop, or until the process that started it is gone.
     package static func run(_ text: String) async throws {
         guard let json = try? JSON(parsing: text), case .array(let urls)? = json["nodes"],
-            case .number(let seed)? = json["seed"], let simulation = json["options"],
+            case .number(let seed)? = json["seed"], let simulation = json["schedule"],
             let configuration = json["configuration"].flatMap(ClientConfiguration.init)
         else { throw BadConfiguration() }
-        let options = try SimulationOptions(json: simulation)
+        let schedule = try RedlockSimulation.Schedule(json: simulation)
+        let options = schedule.options
         let output = Output()
-        let lookout = Lookout(nodes: urls.count, output)
+        let nodes = urls.compactMap { if case .string(let url) = $0 { url } else { nil } }
+        let lookout = Lookout(nodes: nodes, output)
         var settings = configuration.redlock
         settings.observe { lookout.see($0) }
-        let nodes = urls.compactMap { if case .string(let url) = $0 { url } else { nil } }
         let redlock = try Redlock(nodes: nodes, configuration: settings)
         let contenders = (0..<options.workersPerClient).map { worker in
             Contender(
@@ -36,7 +37,15 @@ package enum ClientProcess {
             guard let order = ClientOrder(line: line) else { throw BadConfiguration() }
             switch order {
             case .acquire, .extend, .release, .cancel, .write: pass(order, to: contenders)
-            case .work: work += contenders.map { contender in Task { await contender.work() } }
+            case .work(let client, let start):
+                guard let load = options.load else {
+                    work += contenders.map { contender in Task { await contender.work() } }
+                    continue
+                }
+                let all = load.arrivals(in: schedule)
+                work += zip(contenders, all.dropFirst(client * options.workersPerClient)).map { contender, arrivals in
+                    Task { await contender.follow(load, arrivals: arrivals, start: start) }
+                }
             case .stop:
                 for contender in contenders { contender.stop() }
                 for task in work { await task.value }
@@ -80,11 +89,11 @@ package enum ClientProcess {
 
     /// The argument with which a client process starts.
     static func configuration(
-        nodes: [String], seed: UInt64, options: SimulationOptions, _ client: ClientConfiguration
+        nodes: [String], seed: UInt64, schedule: RedlockSimulation.Schedule, _ client: ClientConfiguration
     ) -> String {
         JSON.record([
             "nodes": .array(nodes.map { .string($0) }), "seed": .number(Int64(bitPattern: seed)),
-            "options": options.json, "configuration": client.json,
+            "schedule": schedule.json, "configuration": client.json,
         ]).text
     }
 }
@@ -109,13 +118,13 @@ final class Output: Sendable {
 
 /// The observer of the coordinator. It reports what the workers do not see.
 private final class Lookout: @unchecked Sendable {
-    private let nodes: Int
+    private let nodes: [String]
     private let output: Output
     private let connected = Locked<Set<String>?>([])
     /// Set before any lock is requested.
     var contenders: [Contender] = []
 
-    init(nodes: Int, _ output: Output) {
+    init(nodes: [String], _ output: Output) {
         self.nodes = nodes
         self.output = output
     }
@@ -126,7 +135,7 @@ private final class Lookout: @unchecked Sendable {
             guard let node = event.node else { return }
             let isComplete = connected.withLock { connected in
                 connected?.insert(node)
-                guard connected?.count == nodes else { return false }
+                guard connected?.count == nodes.count else { return false }
                 // Reported only once.
                 connected = nil
                 return true
@@ -137,6 +146,15 @@ private final class Lookout: @unchecked Sendable {
         case .extended, .notExtended:
             // A lease that is renewed notifies only the observer. The lease has its new end after this batch.
             for contender in contenders { contender.mayHaveBeenExtended(event.kind == .extended) }
+        case .nodeQuarantined:
+            guard let name = event.node, let node = nodes.firstIndex(where: { $0.contains(name) }),
+                let remaining = event.remaining
+            else { return }
+            var report = ClientReport(.quarantined, at: MachineClock.now())
+            report.value = report.at + remaining.nanoseconds
+            report.other = Int64(node)
+            report.text = event.reason
+            output.write(report)
         case .atRisk: output.write(ClientReport(.atRisk, at: MachineClock.now()))
         case .recovered: output.write(ClientReport(.recovered, at: MachineClock.now()))
         case .noProgress:

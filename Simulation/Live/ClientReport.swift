@@ -27,6 +27,8 @@ struct ClientReport: Hashable, Sendable {
         case repaired
         /// The library reports that its engine makes no progress; `text` is the reason.
         case noProgress = "no-progress"
+        /// The node `other` is in quarantine until `value`.
+        case quarantined
         /// A worker makes no more requests.
         case ended
     }
@@ -47,6 +49,9 @@ struct ClientReport: Hashable, Sendable {
         self.at = at
         self.worker = worker
     }
+
+    /// Whether a request got no decision from a quorum.
+    var isFailure: Bool { kind == .refused && ["unavailable", "expired", "accessDenied"].contains(text) }
 
     var line: String {
         "\(kind.rawValue) \(at) \(worker) \(resource) \(hold) \(value) \(other) \(text)"

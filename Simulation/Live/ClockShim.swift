@@ -4,10 +4,11 @@ internal import RedlockSimulation
 
 /// The preloaded library that changes the wall clock of servers and clients.
 package enum ClockShim {
-    /// The path of the library. It is built beside the program; `REDLOCK_CLOCK_SHIM` names another place.
+    /// The path of the library. It is built beside the program, and installed in lib/redlock; `REDLOCK_CLOCK_SHIM` names another place.
     package static var path: String {
         if let value = unsafe getenv("REDLOCK_CLOCK_SHIM") { return unsafe String(cString: value) }
-        return "\(buildFolder)/libredlock-clock.so"
+        let installed = "\(buildFolder)/../lib/redlock/libredlock-clock.so"
+        return unsafe access(installed, R_OK) == 0 ? installed : "\(buildFolder)/libredlock-clock.so"
     }
 
     package static var isThere: Bool { unsafe access(path, R_OK) == 0 }

@@ -8,7 +8,7 @@ package struct ComposeCluster: Sendable {
     /// Faults that a container cannot have. Its clock is the machine's, and its disk is out of reach.
     static let impossible: Set<Fault.Kind> = [
         .nodeDeposed, .nodeClockJump, .nodeClockRate, .nodeClockStrobe, .fsyncStall, .nodePowerLoss, .nodeFailover,
-        .nodeReplica,
+        .nodeReplica, .nodeSlowFailover, .nodeWipe,
         .nodeSettings, .clientClockJump,
     ]
 

@@ -159,7 +159,9 @@ final class Contender: Sendable {
 
     private func check(_ holding: Holding) -> Bool {
         let isLost = state.withLock { $0.holding?.isLost ?? true }
-        guard !isLost, holding.lease.isValid, holding.lease.remaining.nanoseconds > 2 * Self.writeTime else {
+        guard !isLost, holding.lease.isValid,
+            holding.lease.remaining.nanoseconds > Self.writeTime + max(Self.writeTime, options.checkToWrite)
+        else {
             report(.writeRefused, holding)
             return false
         }
@@ -191,6 +193,29 @@ final class Contender: Sendable {
             state.isReleasing = false
         }
         report(.released, holding)
+    }
+
+    // MARK: Following a load
+
+    /// Makes the requests of a workload that a user has described, until an order to stop.
+    func follow(_ load: Load, arrivals: Arrivals, start: Int64) async {
+        var arrivals = arrivals.starting(at: MachineClock.now() - start)
+        while !isStopping,
+            let next = state.withLock({ arrivals.next(at: MachineClock.now() - start, using: &$0.random) })
+        {
+            await sleep(until: start + next.at)
+            acquire(next.resource, ttl: options.ttl, wait: load.wait, autoRenew: options.autoRenewing > 0)
+            await state.withLock { $0.request }?.value
+            let end = MachineClock.now() + state.withLock { $0.random.within(load.work) }
+            while let holding = state.withLock({ $0.holding }), !holding.isLost, !isStopping,
+                case let now = MachineClock.now(), now < end
+            {
+                let step = min(options.checkToWrite, end - now)
+                if check(holding) { await write(holding, checkedAt: now, in: step) }
+                await sleep(until: now + step)
+            }
+            await letGo()
+        }
     }
 
     // MARK: Working without orders
@@ -260,7 +285,10 @@ final class Contender: Sendable {
 
     private func think(beyond least: Int64 = 0) async {
         let length = state.withLock { least + 1 + $0.random.below(max(options.think, 1)) }
-        let end = MachineClock.now() + length
+        await sleep(until: MachineClock.now() + length)
+    }
+
+    private func sleep(until end: Int64) async {
         while !isStopping, MachineClock.now() < end {
             try? await Task.sleep(for: .nanoseconds(min(end - MachineClock.now(), 100_000_000)))
         }

@@ -14,7 +14,8 @@ final class LiveClient: @unchecked Sendable {
     /// Controls the wall clock of the process; nil without the shim.
     let clock: ClockControl?
     private let program: String
-    private let options: SimulationOptions
+    /// What the process needs of the schedule: its own settings, and when clients take no requests.
+    private var schedule: Schedule
     private let clientConfiguration: ClientConfiguration
     private let seed: UInt64
     private let view: [Int]
@@ -51,7 +52,9 @@ final class LiveClient: @unchecked Sendable {
         self.proxy = proxy
         self.urls = urls
         self.clock = clock
-        options = schedule.options
+        self.schedule = Schedule(seed: schedule.seed)
+        self.schedule.options = schedule.options.asSeen(by: index)
+        self.schedule.faults = schedule.faults.filter { $0.kind == .clientCrash && schedule.options.load != nil }
         var configuration = ClientConfiguration(schedule.options, client: index)
         let workers = schedule.options.workersPerClient
         let step = schedule.script.first { $0.action == .acquire && $0.worker / workers == index }
@@ -76,7 +79,7 @@ final class LiveClient: @unchecked Sendable {
     var usage: (name: String, usage: ProcessUsage)? {
         let life = life.withLock { $0 }
         guard let process = life.process, let usage = ProcessUsage(process.id) else { return nil }
-        return ("client \(index), process \(life.epoch)", usage)
+        return ("\(client: index), process \(life.epoch)", usage)
     }
 
     // MARK: Life
@@ -97,7 +100,7 @@ final class LiveClient: @unchecked Sendable {
         }
         let configuration = ClientProcess.configuration(
             nodes: view.map { urls[$0] }, seed: seed &+ UInt64(index * 1_000 + epoch),
-            options: options.asSeen(by: index), clientConfiguration)
+            schedule: schedule, clientConfiguration)
         let child: ChildProcess
         do {
             child = try ChildProcess(

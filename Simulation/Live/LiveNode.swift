@@ -119,6 +119,21 @@ final class LiveNode: @unchecked Sendable {
         current.kill()
     }
 
+    /// Ends the server with all its data on the disk.
+    func shutDown() {
+        current.command("SAVE")
+        kill(losingPower: false)
+    }
+
+    /// Kills the server, and deletes its data.
+    func wipe() {
+        kill(losingPower: false)
+        let files = [folder, folder + "-replica"].flatMap {
+            ["\($0)/dump.rdb", "\($0)/appendonlydir", "\($0)/appendonly.aof"]
+        }
+        _ = try? ChildProcess.run(["rm", "-rf"] + files)
+    }
+
     /// Starts the server again if no other fault keeps it down. `willStart` gets the length of the outage, in
     /// nanoseconds.
     func restart(_ willStart: (Int64) -> Void = { _ in }) throws {
@@ -130,6 +145,8 @@ final class LiveNode: @unchecked Sendable {
         try current.launch()
         // The new server was started as a replica of a master that is gone.
         if wasReplaced { current.command("REPLICAOF", "NO", "ONE") }
+        // A server without persistence has a snapshot only for the restart after `shutDown`.
+        if persistence == .none { unsafe unlink("\(folder)/dump.rdb") }
         setDown(false)
         // Faults that are still in force apply to the new process too.
         if let text = errors.last { refuse(with: text) }

@@ -24,7 +24,6 @@ struct LiveReading {
     private var lives: [Int]
     private var skews: [Int64]
     private var nodeClocks: [Clock]
-    private var askedAt: [Int: Int64] = [:]
     /// The highest fencing token of a write so far, for each resource.
     private var highestTokens: [Int64]
 
@@ -66,7 +65,7 @@ struct LiveReading {
         var reading = self
         reading.read()
         var checker = Checker(schedule, evidence: .sights, tracing: true)
-        for record in reading.history { checker.take(record) }
+        for record in reading.history where record.at <= moment(finish) { checker.take(record) }
         checker.finish(at: moment(finish))
         return reading.verdict(of: checker)
     }
@@ -131,7 +130,6 @@ struct LiveReading {
             trace.append(
                 TraceRecord(.key, at: at, node: node, resource: resource, attempt: attempt, value: moment(finish)))
         case .faultBegan(let index):
-            verdict.faults[schedule.faults[index].kind, default: 0] += 1
             add(.faultBegan(index), at: record.at)
             trace.append(
                 TraceRecord(.fault, at: at, value: Int64(index), text: schedule.faults[index].sentence))
@@ -162,7 +160,6 @@ struct LiveReading {
         case .strangeExpiry(let node, let resource, let left):
             add(.strangeExpiry(node: node, resource: resource, milliseconds: left), at: record.at)
         case .keyLeft(let node, let resource, let left):
-            verdict.keysLeft += 1
             add(.keyLeft(node: node, resource: resource, milliseconds: left), at: record.at)
         case .starved(let resources): add(.starved(resources), at: record.at)
         case .unanswered: add(.unanswered(client: record.client), at: record.at)
@@ -182,7 +179,6 @@ struct LiveReading {
         switch report.kind {
         case .ready, .ended: return
         case .asked:
-            askedAt[caller] = report.at
             return add(.asked(caller: caller, HistoryRecord.Request(resource: report.resource)), at: report.at)
         case .errorReply:
             verdict.outcome.marks.insert(.errorReply)
@@ -195,7 +191,12 @@ struct LiveReading {
             case "cancelled": verdict.outcome.marks.insert(.cancelled)
             default: break
             }
-            add(.refused(caller: caller, attempts: 0), at: report.at)
+            add(.refused(caller: caller, attempts: 0, isFailure: report.isFailure), at: report.at)
+        case .quarantined:
+            return trace.append(
+                TraceRecord(
+                    .quarantine, at: moment(report.at), client: client, node: Int(report.other),
+                    value: moment(report.value), text: report.text))
         case .extended, .lost, .releasing, .written, .writeRefused:
             guard takeEvent(report, of: id), report.kind != .written else { return }
         case .notExtended:
@@ -204,17 +205,14 @@ struct LiveReading {
         case .atRisk: verdict.outcome.marks.insert(.atRisk)
         case .recovered: verdict.outcome.marks.insert(.recovered)
         case .repaired: verdict.outcome.marks.insert(.repaired)
-        case .noProgress: add(.noProgress("client \(client): \(report.text)"), at: report.at)
+        case .noProgress: add(.noProgress("\(client: client): \(report.text)"), at: report.at)
         case .released: add(.released(caller: caller), at: report.at)
         }
-        let text =
-            switch report.kind {
-            case .refused, .notExtended, .lost: "\(report.kind.rawValue): \(report.text)"
-            default: report.kind.rawValue
-            }
+        let text = [report.kind.rawValue, report.text].filter { !$0.isEmpty }.joined(separator: ": ")
+        let kind: TraceRecord.Kind = report.isFailure ? .failure : [.lost: .loss][report.kind, default: .answer]
         trace.append(
             TraceRecord(
-                .answer, at: moment(report.at), client: client, worker: report.worker, resource: report.resource,
+                kind, at: moment(report.at), client: client, worker: report.worker, resource: report.resource,
                 attempt: latestAttempt(client, report.resource), text: text))
     }
 
@@ -228,7 +226,6 @@ struct LiveReading {
         verdict.outcome.grants += 1
         while verdict.outcome.grantsPerClient.count <= id.client { verdict.outcome.grantsPerClient.append(0) }
         verdict.outcome.grantsPerClient[id.client] += 1
-        if let askedAt = askedAt[caller] { verdict.latencies.append(report.at - askedAt) }
         leases[id] = Lease(
             grant: grantCount, caller: caller, fencingToken: report.other, validUntil: moment(report.value))
         grantCount += 1
@@ -282,10 +279,9 @@ struct LiveReading {
         add(.writeSent(grant: lease.grant, plannedAt: moment(report.other), isHeldUp: false), at: report.at)
         let isAccepted = lease.fencingToken == 0 || lease.fencingToken >= highestTokens[report.resource]
         if isAccepted, lease.fencingToken > 0 { highestTokens[report.resource] = lease.fencingToken }
-        if !isAccepted { verdict.fencedWrites += 1 }
         add(
             .writeArrived(
-                grant: lease.grant, checkedAt: moment(report.value), isAccepted: isAccepted, isVisit: false),
+                grant: lease.grant, checkedAt: moment(report.value), isAccepted: isAccepted),
             at: report.at)
     }
 }

@@ -23,9 +23,4 @@ package struct LiveResult: Sendable {
         self.isInterrupted = isInterrupted
     }
 
-    /// A quantile of the time from a request to its grant, in nanoseconds; zero if nothing was granted.
-    package func latency(perMille: Int) -> Int64 {
-        let sorted = verdict.latencies.sorted()
-        return sorted.isEmpty ? 0 : sorted[min(sorted.count - 1, sorted.count * perMille / 1_000)]
-    }
 }

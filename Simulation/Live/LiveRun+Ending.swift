@@ -57,7 +57,7 @@ extension LiveRun {
     func usages() -> [(name: String, usage: ProcessUsage)] {
         var usages = clients.compactMap(\.usage)
         for node in nodes {
-            if let usage = node.usage { usages.append(("node \(node.index), process \(usage.id)", usage)) }
+            if let usage = node.usage { usages.append(("\(node: node.index), process \(usage.id)", usage)) }
         }
         return usages
     }

@@ -31,7 +31,8 @@ extension LiveRun {
         }
         for step in schedule.script { actions.append(Action(at: step.at) { $0.perform(step) }) }
         // A scenario stops at its end, even if a fault is still in force. A soak waits for the end of all faults.
-        if options.scripted { actions.removeAll { $0.at > schedule.endAt } }
+        if let load = options.load { actions.append(Action(at: load.end) { _ in }) }
+        if options.scripted || options.load != nil { actions.removeAll { $0.at > schedule.endAt } }
         // At the same time, the end of one fault comes before the beginning of another.
         return actions.enumerated().sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }.map(\.element)
     }
@@ -109,6 +110,13 @@ extension LiveRun {
         case .nodeKill:
             nodes[node].kill(losingPower: false)
             trace(node, "killed")
+        case .nodeRestart: nodes[node].shutDown()
+        case .nodeWipe:
+            loseKeys(of: node, isSeen: true)
+            loseNumbers(of: node)
+            nodes[node].wipe()
+        // Until the end of the fault, the proxies lead to the dead primary.
+        case .nodeSlowFailover: nodes[node].failOver(promoting: false)
         case .nodePowerLoss:
             // Clients must not notice the loss of power: the proxy holds back the end of the connections.
             for client in clients { client.proxy.block(node) }
@@ -132,8 +140,7 @@ extension LiveRun {
             loseKeys(of: node, isSeen: true)
             loseNumbers(of: node)
             nodes[node].failOver(promoting: fault.kind == .nodeFailover)
-            let port = nodes[node].port
-            for client in clients { client.proxy.change(node) { $0.port = port } }
+            routeClients(to: node)
             trace(node, "a replica took its place")
         case .nodeSettings:
             nodes[node].setPersistence(SimulationOptions.Persistence(rawValue: fault.text) ?? .none)
@@ -153,7 +160,7 @@ extension LiveRun {
 
     private func end(_ fault: Fault, node: Int) throws {
         switch fault.kind {
-        case .nodeKill, .nodePowerLoss:
+        case .nodeKill, .nodePowerLoss, .nodeRestart, .nodeWipe:
             let losesPower = fault.kind == .nodePowerLoss
             // Before the server is up. From its first answer on, other clients can get the keys that it lost.
             try nodes[node].restart { away in
@@ -170,17 +177,26 @@ extension LiveRun {
         case .fsyncStall: nodes[node].stallSync(by: -fault.amount)
         case .nodeErrors: nodes[node].endErrors(fault.text)
         case .nodeBadNumber: correctNumbers(node, after: fault)
-        case .nodeReplica:
+        case .nodeReplica, .nodeSlowFailover:
             loseKeys(of: node, isSeen: true)
+            loseNumbers(of: node)
             nodes[node].promote()
+            routeClients(to: node)
             history.add(LiveRecord(.promoted(node), at: MachineClock.now()))
             trace(node, "promoted")
         case .nodeSettings: nodes[node].setPersistence(options.persistence)
         case .nodeInfoDenied: nodes[node].setInfoDenied(false)
         case .nodeMemory: nodes[node].endShortage(Fault.EvictionPolicy(rawValue: fault.text) ?? .noEviction)
-        case .nodeClockRate: setRate(node, LiveNode.baseRate(of: node, options))
+        case .nodeClockRate:
+            let other = schedule.faults.inForce(fault.kind, on: node, at: fault.end)
+            setRate(node, other?.amount ?? LiveNode.baseRate(of: node, options))
         default: break
         }
+    }
+
+    private func routeClients(to node: Int) {
+        let port = nodes[node].port
+        for client in clients { client.proxy.change(node) { $0.port = port } }
     }
 
     /// Records that a node lost keys. If it has a new process, clients can see this and quarantine the node, unless they are
@@ -235,10 +251,11 @@ extension LiveRun {
     private func end(_ fault: Fault, client: Int) throws {
         switch fault.kind {
         case .clientPause, .clientSuspend: clients[client].resume()
+        case .clientCrash where schedule.faults.inForce(.clientCrash, on: client, at: fault.end) != nil: break
         case .clientCrash, .clientShutdown:
             clients[client].endShutdown()
             try clients[client].start()
-            if !options.scripted { clients[client].tell(.work) }
+            beginWork(of: clients[client])
         default: break
         }
     }

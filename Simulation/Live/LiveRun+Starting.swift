@@ -13,10 +13,10 @@ extension LiveRun {
 
     func startNodes() throws {
         if let cluster = setup.cluster {
-            guard options.nodes == cluster.services.count, schedule.isForContainers else {
+            guard options.nodes == cluster.services.count, schedule.isForContainers, options.stores.isEmpty else {
                 throw LiveError(
-                    "this schedule wants \(options.nodes) nodes, or does to them what cannot be done to the "
-                        + "\(cluster.services.count) containers: clocks, disks, and how they keep their data")
+                    "--compose needs --nodes \(cluster.services.count) --persistence aof-always --quarantine off, "
+                        + "and no fault of clocks, disks or replicas")
             }
             nodes = (0..<options.nodes).map {
                 LiveNode(index: $0, folder: "\(folder)/node\($0)", server: cluster.server($0))
@@ -25,8 +25,8 @@ extension LiveRun {
             for node in nodes { for resource in 0..<options.resources { node.forget(resource) } }
             return
         }
-        guard options.stores.isEmpty || schedule == schedule.forStores && !setup.usesTLS else {
-            throw LiveError("this schedule wants TLS or does to its nodes what can be done to Redis servers only")
+        guard options.stores.isEmpty || schedule.faults == schedule.forStores.faults && !setup.usesTLS else {
+            throw LiveError("real SQL and etcd nodes support kill, pause, slow and faults of the network, and no --tls")
         }
         let needsShim = schedule.needsClockShim
         if needsShim, !ClockShim.isThere {
@@ -42,7 +42,7 @@ extension LiveRun {
                         ? try startedNode(index, withShim: needsShim)
                         : LiveNode(index: index, folder: "\(folder)/node\(index)", server: try LiveStore(store)))
             }
-            for fault in schedule.faults where fault.kind == .nodeFailover || fault.kind == .nodeReplica {
+            for fault in schedule.faults where fault.needsReplica {
                 for node in fault.nodes { try nodes[node].follow(lag: fault.amount, reaper: reaper) }
             }
         } catch let error as LocalNode.StartError {
@@ -75,9 +75,12 @@ extension LiveRun {
         return path.split(separator: ":").contains { unsafe access("\($0)/\(program)", X_OK) == 0 }
     }
 
-    /// Declares the new servers empty, so that the run does not begin with a quarantine.
+    /// Declares the new servers empty, so that the run does not begin with a quarantine. As in a simulation, a run begins with a snapshot.
     func declareEmpty() {
-        for node in nodes { (node.server as? LocalNode)?.declareEmpty() }
+        for case let server as LocalNode in nodes.map(\.server) {
+            server.declareEmpty()
+            if options.persistence == .snapshot { server.command("SAVE") }
+        }
     }
 
     func startClients() throws {
@@ -153,7 +156,7 @@ extension LiveRun {
             guard case .array(let parts)? = node.time(), parts.count == 2,
                 case .string(let seconds) = parts[0], case .string(let microseconds) = parts[1],
                 let whole = Int64(seconds), let rest = Int64(microseconds)
-            else { throw LiveError("node \(node.index) does not tell its time") }
+            else { throw LiveError("\(node: node.index) did not answer TIME") }
             let after = MachineClock.now()
             let reading = whole * 1_000_000_000 + rest * 1_000 - wallOffset
             // The clock was right if its reading is between request and answer. An offset that the schedule wants is
@@ -163,7 +166,7 @@ extension LiveRun {
             largest = max(largest, off)
             guard off <= Self.clockMilliseconds * 1_000_000 else {
                 throw LiveError(
-                    "the clock of node \(node.index) is \(Format.length(off)) off before anything was done to it")
+                    "the clock of \(node: node.index) is \(Format.length(off)) off before the first fault")
             }
         }
         notes.append("clocks before the start: at most \(Format.length(largest)) apart")

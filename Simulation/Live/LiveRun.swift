@@ -88,8 +88,8 @@ package final class LiveRun {
         }
         folder = path
         reaper = try Reaper(folder: folder)
-        nodeQueues = (0..<options.nodes).map { DispatchQueue(label: "node \($0)") }
-        clientQueues = (0..<options.clients).map { DispatchQueue(label: "client \($0)") }
+        nodeQueues = (0..<options.nodes).map { DispatchQueue(label: "\(node: $0)") }
+        clientQueues = (0..<options.clients).map { DispatchQueue(label: "\(client: $0)") }
     }
 
     /// Runs the schedule, from the start of the servers to the removal of the last key. It cleans up even after an
@@ -105,13 +105,16 @@ package final class LiveRun {
         try timed { try play() }
         wait(for: nodeQueues + clientQueues)
         if let error = failure.withLock({ $0 }) { throw error }
+        // A user's workload is measured until now, without the requests that the end of the clients cancels.
+        let endOfLoad = options.load.map { min(start + $0.end, MachineClock.now()) }
         try stopClients()
-        drainKeys()
+        if endOfLoad == nil { drainKeys() }
         for watch in watches { watch.stop() }
         watches = []
         let (records, looks) = history.snapshot
         let reading = LiveReading(
-            schedule, start: start, end: MachineClock.now(), wall: start + wallOffset, records: records, looks: looks)
+            schedule, start: start, end: endOfLoad ?? MachineClock.now(), wall: start + wallOffset, records: records,
+            looks: looks)
         return LiveResult(
             reading.checked(), notes: notes, leaks: usage.leaks, lateness: lateness.withLock { $0 },
             isInterrupted: isInterrupted)
@@ -127,7 +130,7 @@ package final class LiveRun {
             let wall = start + wallOffset
             start += 1_000_000_000 - wall % 1_000_000_000
         }
-        for client in clients where !options.scripted { client.tell(.work) }
+        clients.forEach(beginWork)
         var actions = timeline()[...]
         while let action = actions.first {
             try checkProgress()
@@ -140,7 +143,13 @@ package final class LiveRun {
             actions.removeFirst()
             action.perform(self)
         }
+        guard options.load == nil else { return }
         options.scripted ? try awaitQuiet() : try awaitProgress()
+    }
+
+    func beginWork(of client: LiveClient) {
+        guard !options.scripted else { return }
+        client.tell(.work(client: client.index, start: start))
     }
 
     /// Runs `body`, and counts the longest stall of the machine as lateness. A stalled machine delays the steps.
@@ -198,10 +207,10 @@ package final class LiveRun {
         guard now - lastProgress > 1_000_000_000 else { return }
         lastProgress = now
         for node in nodes where node.hasDiedByItself {
-            throw LiveError("the server of node \(node.index) ended by itself" + LiveNode.lastLogLine(in: folder))
+            throw LiveError("the server of \(node: node.index) exited unexpectedly" + LiveNode.lastLogLine(in: folder))
         }
         for client in clients where client.hasDiedByItself {
-            throw LiveError("the process of client \(client.index) ended by itself")
+            throw LiveError("the process of \(client: client.index) exited unexpectedly")
         }
         guard start > 0 else { return }
         checkWallClock()

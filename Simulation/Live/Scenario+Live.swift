@@ -3,7 +3,7 @@ package import RedlockSimulation
 extension Scenario {
     /// Why a real server cannot run the scenario; nil if it can.
     package var obstacle: String? {
-        schedule.mutant == nil ? simulatedOnly ?? schedule.obstacle : "real clients run the library as it ships"
+        simulatedOnly ?? schedule.obstacle
     }
 
     /// The schedule for a real machine.

@@ -42,14 +42,20 @@ extension Schedule {
     /// The schedule without faults that cannot be applied to real processes from outside. For random schedules.
     package var withoutImpossibleFaults: Schedule {
         var schedule = self
-        schedule.faults.removeAll { $0.kind == .clientClockRate || $0.obstacle != nil }
+        schedule.faults.removeAll { $0.obstacle != nil }
         return schedule
     }
 
     /// Why the schedule cannot be run for real; nil if it can.
     package var obstacle: String? {
+        if mutant != nil { return "a mutant cannot be run for real: real clients run the library as it ships" }
         if let fault = faults.first(where: { $0.obstacle != nil }) {
-            return "\(fault.kind.rawValue) cannot be run for real: \(fault.obstacle!)"
+            return "\"\(fault.sentence)\" cannot be run for real: \(fault.obstacle!)"
+        }
+        let stopped = faults.filter(\.kind.stopsNode).flatMap(\.nodes)
+        for node in faults.filter({ $0.kind == .nodeSlowFailover }).flatMap(\.nodes)
+        where stopped.count(where: { $0 == node }) > 1 {
+            return "a real node has one replica: it can fail over only once, and cannot also be killed or restarted"
         }
         if let store = options.stores.first(where: { !$0.isBuilt }) {
             return "this build has no support for \(store.rawValue) nodes (docs/stores.md)"
@@ -73,16 +79,18 @@ extension Schedule {
 }
 
 extension Fault {
+    var needsReplica: Bool { [.nodeFailover, .nodeReplica, .nodeSlowFailover].contains(kind) }
+
     /// Why the fault cannot be applied to real processes; nil if it can.
     fileprivate var obstacle: String? {
         switch kind {
-        case .clientStop: "no boot clock can be stopped for one process"
+        case .clientStop, .clientClockRate: "the boot clock cannot be changed for one process"
         case .nodeDeposed: "the proxies of a real run end the connections of an old primary"
         case .clientBreak: "the history of a real run does not say who deleted a key"
-        case .nodeHandshake: "a server answers INFO by what it is"
-        case .nodeRestore: "a process cannot go back to an earlier memory"
+        case .nodeHandshake: "a real server's INFO cannot be falsified"
+        case .nodeRestore: "a process cannot be restored from a snapshot"
         case .nodeMemory where amount < 1_000:
-            "a server that evicts some keys cannot be told how many commands find too little memory"
+            "a real server is out of memory for all commands or for none"
         default: nil
         }
     }

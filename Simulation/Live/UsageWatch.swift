@@ -47,6 +47,6 @@ struct UsageWatch {
         }
         guard count > 0 else { return nil }
         return
-            "\(count) processes, since they had run in: at most \(descriptors) descriptors and \(bytes >> 10) KiB more each"
+            "\(count) processes, growth after warm-up: at most \(descriptors) descriptors and \(bytes >> 10) KiB each"
     }
 }

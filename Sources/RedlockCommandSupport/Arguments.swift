@@ -287,7 +287,7 @@ extension Duration {
 
 extension [String] {
     /// `a`, `a or b`, `a, b or c`.
-    var alternatives: String {
+    package var alternatives: String {
         count < 2 ? joined() : dropLast().joined(separator: ", ") + " or " + last!
     }
 }

@@ -5,7 +5,7 @@ package enum Page {
     private static let widestEntry = 20
 
     /// Two indented columns. The right one is wrapped.
-    static func table(_ rows: [(left: String, right: String)]) -> String {
+    package static func table(_ rows: [(left: String, right: String)]) -> String {
         let width = rows.map(\.left.count).filter { $0 <= widestEntry }.max() ?? 0
         let margin = String(repeating: " ", count: width + 4)
         return rows.map { left, right in

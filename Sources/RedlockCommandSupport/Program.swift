@@ -10,15 +10,21 @@ package struct Program: Sendable {
     package let version: String
     /// The program's own subcommands. Help, completion and version are added to them.
     package let subcommands: [Subcommand]
+    /// The names of the subcommands that the overview lists apart, because only the program's developers need them.
+    private let maintenance: [String]
     /// The notes at the end of the help.
     package let notes: String
 
-    package init(_ name: String, summary: String, version: String, notes: String = "", _ subcommands: [Subcommand]) {
+    package init(
+        _ name: String, summary: String, version: String, notes: String = "", _ subcommands: [Subcommand],
+        forMaintainers: [Subcommand] = []
+    ) {
         self.name = name
         self.summary = summary
         self.version = version
         self.notes = notes
-        self.subcommands = subcommands
+        self.subcommands = subcommands + forMaintainers
+        maintenance = forMaintainers.map(\.name)
     }
 
     /// Runs the subcommand that the words after the program's name request, and returns its exit code.
@@ -118,15 +124,17 @@ package struct Program: Sendable {
     private var names: String { (subcommands.map(\.name) + ["completion", "help", "version"]).alternatives }
 
     var overview: String {
-        """
-        \(name) - \(summary)
+        let rows = all.map { (left: $0.name, right: $0.summary) }
+        let apart = rows.filter { maintenance.contains($0.left) }
+        return """
+            \(name) - \(summary)
 
-        usage: \(name) SUBCOMMAND [options] [...]
+            usage: \(name) SUBCOMMAND [options] [...]
 
-        \(Page.table(all.map { ($0.name, $0.summary) }))
-
-        `\(name) help SUBCOMMAND` has the details.
-        """ + (notes.isEmpty ? "" : "\n" + notes)
+            \(Page.table(rows.filter { !maintenance.contains($0.left) }))
+            \(apart.isEmpty ? "" : "\nFor maintainers:\n" + Page.table(apart) + "\n")
+            `\(name) help SUBCOMMAND` has the details.
+            """ + (notes.isEmpty ? "" : "\n" + notes)
     }
 }
 

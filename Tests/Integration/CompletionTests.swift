@@ -62,7 +62,7 @@ struct CompletionTests {
             ("redlock completion ", ["bash", "fish", "zsh"]), ("redlock run -w", [help("wait")]),
             ("redlock run -v -", [help("conflict-exit-code")]), ("redlock run r -- printe", ["printenv"]),
             ("redlock-sim run --profile ", ["amnesia", "tolerated"]),
-            ("redlock-sim scenario gc-", ["gc-pause-after-check"]),
+            ("redlock-sim scenario gc-", ["gc-pause-before-check"]),
         ])
     func zsh(_ line: String, _ shown: [String]) async throws {
         let script = """

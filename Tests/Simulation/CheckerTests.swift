@@ -354,7 +354,7 @@ struct CheckerTests {
     @Test("tokens out of order and late writes are explained by the faults that led to them")
     func stories() {
         let order = Self.loseNumber(then: 4).violations.first?.message
-        #expect(order?.hasPrefix("node 0 forgot the token 5: client 1 (attempt #1) asked at") == true, "\(order ?? "")")
+        #expect(order?.hasPrefix("node 1 forgot the token 5: client 2 asked at") == true, "\(order ?? "")")
         var story = HistoryStory()
         story.schedule.faults = [Fault(.clientPause, at: 0, clients: [0], for: 1)]
         let first = story.hold(0, at: 100, until: 2_080)
@@ -364,10 +364,10 @@ struct CheckerTests {
         story.hold(1, at: 2_220, until: 4_200)
         story.add(.writeSent(grant: 0, plannedAt: HistoryStory.time(160), isHeldUp: false), at: 2_230)
         story.add(
-            .writeArrived(grant: 0, checkedAt: HistoryStory.time(140), isAccepted: true, isVisit: false), at: 2_231)
+            .writeArrived(grant: 0, checkedAt: HistoryStory.time(140), isAccepted: true), at: 2_231)
         let late = story.findings().violations.first { $0.oracle == .staleWrite }?.message
         #expect(
-            late?.hasPrefix("client 0 (attempt #0) checked its lease at 0.140000 s and was paused, and its write")
+            late?.hasSuffix("client 1 had checked its lease at 0.14 s, and then was paused")
                 == true,
             "\(late ?? "")")
     }
@@ -494,7 +494,7 @@ extension HistoryStory {
     fileprivate mutating func write(of grant: Int, at milliseconds: Int64) {
         add(.writeSent(grant: grant, plannedAt: Self.time(milliseconds), isHeldUp: false), at: milliseconds)
         add(
-            .writeArrived(grant: grant, checkedAt: Self.time(milliseconds), isAccepted: true, isVisit: false),
+            .writeArrived(grant: grant, checkedAt: Self.time(milliseconds), isAccepted: true),
             at: milliseconds)
     }
 }

@@ -15,16 +15,16 @@ struct CommandTests {
     @Test(
         "returns the outcome as its exit code",
         arguments: [
-            ("help", 0), ("scenario run happy-path", 0), ("sweep --seeds 10 --regressions none", 0),
+            ("help", 0), ("scenario run happy-path", 0), ("sweep --seeds 10", 0),
             ("determinism --seeds 3", 0), ("explore plain-2 --depth 1", 0), ("mutants --list", 0),
             // 1: a rule is broken, and that endangers the lock.
-            ("run --seed 0 --mutant canary", 1), ("mutants --budget 1 elapsed-from-wall-clock", 1),
-            ("sweep --seeds 10 --mutant list-switched-at-once --regressions none", 1),
+            ("run --seed 0 --profile tolerated --mutant canary", 1), ("mutants --budget 1 elapsed-from-wall-clock", 1),
+            ("sweep --seeds 10 --mutant list-switched-at-once", 1),
             // 2: the search is not complete.
             ("explore plain-3 --time-limit 1ms", 2),
             // 64: invalid arguments.
             ("", 64), ("dance", 64), ("run --seed -1", 64), ("run --profile calm", 64), ("run --mutant none", 64),
-            ("run --fault nodes=0", 64), ("sweep", 64), ("sweep --seeds 0", 64), ("replay", 64),
+            ("run --nodes 0", 64), ("sweep --seeds 0", 64), ("replay", 64),
             ("replay /nowhere/at-all.json", 64),
             ("shrink SCENARIO", 64), ("scenario run nonsense", 64),
             ("explore nonsense", 64), ("explore --depth 0", 64),
@@ -33,10 +33,8 @@ struct CommandTests {
         try check(line, expected)
     }
 
-    @Test(
-        "returns 2 if an assumption was broken first", .slow("it looks for a smaller schedule that fails"),
-        arguments: ["run --schedule SCENARIO", "replay SCENARIO"])
-    func inconclusive(line: String) throws { try check(line, 2) }
+    @Test("returns 2 if an assumption was broken first")
+    func outsideGuarantee() throws { try check("replay SCENARIO", 2) }
 
     private func check(_ line: String, _ expected: Int32) throws {
         let folder = try TemporaryFolder()
@@ -62,8 +60,8 @@ struct CommandTests {
         try folder.write(content, to: "in.json")
         let output = folder.path + "/out"
         for words in [
-            ["run", "--schedule", input, "--json", output, "--trace", output, "--html", output, "--save", output],
-            ["replay", input, "--json", output, "--html", output, "--trace", output], ["shrink", input, "-o", output],
+            ["replay", input, "--json", output, "--trace", output, "--html", output, "--save", output],
+            ["shrink", input, "-o", output],
         ] {
             #expect(try Self.run(words) == .exited(64), "\(words[0])")
             #expect(folder.names == ["in.json"], "\(words[0])")
@@ -85,9 +83,9 @@ struct CommandTests {
     @Test("checks before a long run that its outputs are writable")
     func unwritableNoticedFirst() throws {
         // Hours of work, if the run started.
-        let long = ["sweep", "--seeds", "1000000000", "--regressions", "none"]
+        let long = ["sweep", "--seeds", "1000000000"]
         for output in [
-            ["--json", "/no/such/file"], ["--junit", "/"], ["--save", "/no/such/folder"], ["--json", ""],
+            ["--json", "/no/such/file"], ["--save", "/no/such/folder"], ["--json", ""],
         ] {
             #expect(try Self.run(long + output) == .exited(64), "\(output)")
         }

@@ -13,7 +13,7 @@ struct ExplorationTests {
         let outcome = try root(name).run()
         #expect(outcome.verdict == .held)
         #expect(outcome.grantsPerClient.allSatisfy { $0 > 0 })
-        #expect((outcome.raises > 0) == name.hasPrefix("fencing"))
+        #expect(outcome.marks.contains(.fencingTokenRaised) == name.hasPrefix("fencing"))
         #expect((outcome.extensions > 0) == name.hasPrefix("extension"))
     }
 

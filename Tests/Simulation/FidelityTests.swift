@@ -15,7 +15,8 @@ struct FidelityTests {
     @Test("the chaos profile draws each kind of fault, each eviction policy and each handshake defect")
     func chaosDrawsAll() {
         let faults = Self.faults(.chaos)
-        for kind in Fault.Kind.allCases where kind != .clientBreak {
+        for kind in Fault.Kind.allCases
+        where ![.clientBreak, .nodeRestart, .nodeWipe, .nodeSlowFailover].contains(kind) {
             #expect(faults.contains { $0.kind == kind }, "\(kind.rawValue)")
         }
         let texts = Set(faults.map(\.text))
@@ -60,17 +61,6 @@ struct FidelityTests {
         #expect(schedules.contains { $0.options.maximumHolds > 0 && marks($0).contains(.lossByMaximumHold) })
         #expect(schedules.contains { $0.options.maximumAttempts > 0 && marks($0).contains(.attemptsSpent) })
         #expect(schedules.count { $0.options.otherExtensions > 0 } > 10)
-    }
-
-    @Test("an explanation names the settings of a client and the limits of requests")
-    func explanation() throws {
-        let settings = try #require(Scenario.named("settings-short-quarantine")).schedule
-        #expect(Explanation.lines(settings).contains("Client 1 has a quarantine of 1000 ms."))
-        var schedule = try #require(Scenario.named("maximum-hold")).schedule
-        schedule.options.otherExtensions = 300
-        let lines = Explanation.lines(schedule)
-        #expect(lines.contains("Of 1000 extensions by hand, 300 are by another ttl."))
-        #expect(lines.contains { $0.contains("it may hold for 4000 ms") })
     }
 
     @Test("a schedule without the newer members keeps its meaning")

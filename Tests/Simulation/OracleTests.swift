@@ -65,7 +65,7 @@ struct OracleTests {
     @Test("a scenario with an unexpected outcome is reported")
     func scenarioMismatch() throws {
         let good = try #require(Scenario.named("happy-path"))
-        let bad = try #require(Scenario.named("quarantine-off"))
+        let bad = try #require(Scenario.named("restart-without-persistence"))
         var simulation = Simulation(bad.schedule)
         #expect(!good.check(simulation.run()).isEmpty)
     }

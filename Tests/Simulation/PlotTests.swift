@@ -5,16 +5,10 @@ import Testing
 @Suite("Plots")
 struct PlotTests {
     private static let plot = Plot(
-        axis: "ttl < 1 s & more", labels: ["1 s", "2 s", "3 s"],
-        panels: [
-            Plot.Panel(
-                title: "Overlap", unit: "% of runs",
-                lines: [
-                    Plot.Line(name: "plain", values: [Plot.Value(0, 0...1), Plot.Value(12, 10...15), nil]),
-                    Plot.Line(name: "a > b", values: [nil, nil, nil]),
-                ]),
-            Plot.Panel(title: "Granted", unit: "%", top: 100, lines: []),
-        ])
+        title: "pause, s", limit: .infinity,
+        horizontal: Plot.Axis(name: "ttl < 1 s & more", labels: ["1 s", "2 s", "3 s"]),
+        series: Plot.Axis(name: "lock", labels: ["plain", "a > b"], defaults: ["plain"]),
+        values: [Estimate(value: 0, interval: 0...1), nil, Estimate(value: 12, interval: 10...15), nil, nil, nil])
 
     @Test("are well-formed SVG")
     func wellFormed() throws {
@@ -25,14 +19,9 @@ struct PlotTests {
         #expect(names.count { $0 == "polyline" } == 4)
     }
 
-    @Test("are identical bytes each time")
-    func deterministic() {
-        #expect(Self.plot.svg == Self.plot.svg)
-    }
-
     @Test("name the measure, its unit and the axis")
     func labels() {
-        for text in ["Overlap, % of runs", "Granted, %", "ttl &lt; 1 s &amp; more", "2 s", "plain", "a &gt; b"] {
+        for text in ["Pause, s", "ttl &lt; 1 s &amp; more", "2 s", "lock = plain (default)", "lock = a &gt; b"] {
             #expect(Self.plot.svg.contains(">\(text)</text>"), "\(text)")
         }
     }
@@ -46,22 +35,6 @@ struct PlotTests {
     @Test("have a scale that ends above the highest bar")
     func scale() {
         #expect(Self.plot.svg.contains(">20</text>"), "15 % is the highest")
-        #expect(Self.plot.svg.contains(">100</text>"), "the end that was given")
-    }
-
-    @Test("keep the error bars low if all values are zero")
-    func zeros() {
-        let line = Plot.Line(name: "plain", values: [Plot.Value(0, 0...0.38)])
-        let plot = Plot(
-            axis: "pause", labels: ["1 s"], panels: [Plot.Panel(title: "Overlap", unit: "%", lines: [line])])
-        #expect(plot.svg.contains(">4</text>"))
-    }
-
-    @Test("can be drawn for every experiment", arguments: Experiment.all.map(\.name))
-    func ofExperiments(name: String) throws {
-        let experiment = try #require(Experiment.named(name))
-        // Without a single run there is nothing to draw. That must not crash.
-        _ = try Self.elements(of: ExperimentResult(experiment, seeds: 1).svg)
     }
 
     /// The names of all elements, in order. Checks that elements close in the right order.

@@ -18,7 +18,7 @@ struct ProgressTests {
         #expect(outcome.events == steps / 2)
         #expect(outcome.verdict == .violated)
         #expect(outcome.worst?.oracle == .progress)
-        #expect(try #require(outcome.worst?.message).hasPrefix("seed 3: the run used "))
+        #expect(try #require(outcome.worst?.message).hasPrefix("seed 3: the run exceeded "))
     }
 
     /// Slow in a debug build: a run for each seed and profile.
@@ -57,7 +57,7 @@ struct ProgressTests {
             recent.add(.subscribe(key: [], node: node), of: 1, at: 0)
         }
         #expect(recent.words.count == RecentDirectives.limit)
-        #expect(recent.words.first?.hasSuffix("client 1: subscribe at node 3") == true)
-        #expect(recent.words.last?.hasSuffix("node \(RecentDirectives.limit + 2)") == true)
+        #expect(recent.words.first?.hasSuffix("client 2: subscribe at node 4") == true)
+        #expect(recent.words.last?.hasSuffix("node \(RecentDirectives.limit + 3)") == true)
     }
 }

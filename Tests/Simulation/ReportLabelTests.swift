@@ -13,28 +13,30 @@ struct ReportLabelTests {
         const page = require("fs").readFileSync(process.argv[1], "utf8"), parts = {};
         const between = (start) => page.split(start)[1].split("</script>")[0];
         const part = (id) => parts[id] ??=
-          {addEventListener() {}, focus() {}, children: [], textContent: between('id="data">')};
-        globalThis.document =
-          {getElementById: part, querySelector: part, querySelectorAll: () => [], addEventListener() {}};
+          { value: -1, clientWidth: 1000, textContent: between('id="data">')};
+        globalThis.document = {getElementById: part};
         globalThis.addEventListener = () => {};
         eval(between("<script>"));
-        const texts = /<text class="(?:small|bartext)" x="([^"]*)" y="([^"]*)"[^>]*>([^<]*)/g;
-        const labels = [...parts.picture.innerHTML.split("<g clip-path")[1].split("</g>")[0].matchAll(texts)];
-        if (!labels.some(label => label[3].startsWith("⚡"))) console.log("no fault has a label");
+        const texts = /<text class="label" x="([^"]*)" y="([^"]*)"[^>]*>([^<]*)/g;
+        const labels = [...parts.timeline.innerHTML.matchAll(texts)];
+        console.log(`${labels.length} labels`);
         for (const a of labels) for (const b of labels)
-          if (a !== b && (a[0] + b[0]).includes("small") && Math.abs(a[2] - b[2]) < 13
+          if (a !== b &&  Math.abs(a[2] - b[2]) < 13
             && b[1] - a[1] >= 0 && b[1] - a[1] < 5 * a[3].length)
             console.log(`${a[3]} covers ${b[3]}`);
         """#
 
-    @Test("do not overlap", .enabled(if: hasNode, "Node.js is not installed"))
+    @Test("name every fault, and do not overlap", .enabled(if: hasNode, "Node.js is not installed"))
     func overlap() throws {
         let schedule = Schedule(random: 2, .clock)
         var simulation = Simulation(schedule, tracing: true)
         let outcome = simulation.run()
         let folder = try TemporaryFolder()
-        try folder.write(HTMLReport.page(schedule, outcome, simulation.trace), to: "report.html")
-        #expect(try ChildProcess.run(["node", "-e", Self.check, "\(folder.path)/report.html"]).lines == [])
+        try folder.write(RunReport(schedule, outcome, simulation.trace, command: "").html, to: "report.html")
+        #expect(
+            try ChildProcess.run(["node", "-e", Self.check, "\(folder.path)/report.html"]).lines == [
+                "\(schedule.faults.count) labels"
+            ])
         withExtendedLifetime(folder) {}
     }
 }

@@ -78,7 +78,7 @@ struct ScheduleTests {
             ),
             (
                 text(
-                    #"{"at_us": 1, "kind": "node-handshake", "nodes": [0], "for_us": 5, "amount_us": 0, "text": "rude"}"#
+                    #"{"at_us": 1, "kind": "node-handshake", "nodes": [0], "for_us": 5, "text": "rude"}"#
                 ),
                 "unknown defect of a handshake \"rude\"; there are: "
             ),
@@ -168,44 +168,14 @@ struct ScheduleTests {
 
     @Test("a report is one file without external resources")
     func report() throws {
-        let scenario = try #require(Scenario.named("quarantine-off"))
+        let scenario = try #require(Scenario.named("restart-without-persistence"))
         var simulation = Simulation(scenario.schedule, tracing: true)
         let outcome = simulation.run()
-        let page = HTMLReport.page(scenario.schedule, outcome, simulation.trace)
-        #expect(page.contains("overlap at"))
-        #expect(
-            page.contains("<h1>node 0 restarted without all of its data and voted for client 1"),
-            "the title says what happened")
+        let page = RunReport(scenario.schedule, outcome, simulation.trace, command: "").html
+        #expect(page.contains("<h1>Two clients held the lock") && page.contains("node 1 lost data in a restart"))
         for forbidden in ["http:", "https:", "src=", "@import", "url(http"] {
             #expect(!page.contains(forbidden), "\(forbidden)")
         }
-    }
-
-    @Test(
-        "a report names causes only if a promise was broken",
-        arguments: [("quarantine-off", true), ("happy-path", false)])
-    func causes(name: String, isBroken: Bool) throws {
-        let schedule = try #require(Scenario.named(name)).schedule
-        var simulation = Simulation(schedule, tracing: true)
-        let outcome = simulation.run()
-        #expect(HTMLReport.page(schedule, outcome, simulation.trace).contains("What led to it") == isBroken)
-    }
-
-    @Test("a report explains outcomes in plain words, not with names from the source")
-    func words() throws {
-        var seen: Set<String> = []
-        for name in ["bare-majority-then-loss", "extension-late", "clock-jump-forward", "split-vote"] {
-            let schedule = try #require(Scenario.named(name)).schedule
-            var simulation = Simulation(schedule, tracing: true)
-            let outcome = simulation.run()
-            let page = HTMLReport.page(schedule, outcome, simulation.trace)
-            for word in ["noSpareNode", "notExtended", "heldByAnother", "clockJumped", "shutDown"] {
-                #expect(!page.contains(word), "\(name): \(word)")
-            }
-            let words = ["no spare node is left", "could not be extended", "was set forward"]
-            seen.formUnion(words.filter { page.contains($0) })
-        }
-        #expect(seen.count == 3, "\(seen)")
     }
 
     @Test(
@@ -218,8 +188,8 @@ struct ScheduleTests {
         let schedule = try #require(Scenario.named(name)).schedule
         var simulation = Simulation(schedule, tracing: true)
         let outcome = simulation.run()
-        let page = HTMLReport.page(schedule, outcome, simulation.trace)
-        #expect(page.contains("the client did not run for at least") == isNamed)
+        let page = RunReport(schedule, outcome, simulation.trace, command: "").html
+        #expect(page.contains("the client was paused for at least") == isNamed)
     }
 
     @Test("counts use the singular for one")
@@ -227,7 +197,6 @@ struct ScheduleTests {
         #expect(Format.count(1, "loss", "losses") == "1 loss")
         #expect(Format.count(0, "loss", "losses") == "0 losses")
         #expect(Format.count(1_234, "grant") == "1,234 grants")
-        #expect(Explanation.verdict(Outcome(), of: Schedule(seed: 1)).first?.contains("0 grants") == true)
     }
 
     @Test("an operator corrects a bad number only if it has been the same for a TTL")

@@ -1,15 +1,39 @@
 /// The algorithm's assumptions about the run in which it runs.
 package enum Assumption: String, Hashable, Sendable, CaseIterable {
-    case memory = "a node keeps a lock until its expiry"
-    /// A server that hides its identity can keep its record through a restart, and a clock that jumps makes the record look older.
-    case record = "a node's record shows when it lost its data"
-    case clockSteps = "a node's wall clock does not jump forward"
-    case clockRates = "clocks run at rates that differ by less than the drift allowed for"
-    case promptWrites = "no pause between the holder's check and its write (or the resource checks a fencing token)"
-    case numbers = "nodes keep their fencing counters, or no client's wall clock is behind those lost"
-    case oneNodeList = "all clients use the same nodes"
-    case reclaim = "a holder restores its lost keys within the quarantine"
-    case bootClocks = "a client's boot clock goes on while its machine is stopped"
+    /// A node keeps a key until it expires.
+    case memory = "keys-kept"
+    /// A node's record shows when it lost its data. A server that hides its identity can keep its record through a restart, and a
+    /// clock that jumps makes the record look older.
+    case record = "data-loss-visible"
+    case clockSteps = "no-clock-jump"
+    case clockRates = "bounded-drift"
+    case promptWrites = "no-pause-before-write"
+    /// Nodes keep their fencing counters, or no client's wall clock is behind the lost ones.
+    case numbers = "fencing-counters-kept"
+    case oneNodeList = "same-nodes"
+    case reclaim = "reclaim-in-time"
+    /// A client's boot clock goes on while its machine is stopped.
+    case bootClocks = "client-clock-runs"
+
+    /// What has happened if the assumption is broken, and what prevents it.
+    package var breachDescription: String {
+        switch self {
+        case .memory:
+            "A node lost a key before it expired. The quarantine covers restarts and failovers if it is on, but not evictions."
+        case .record:
+            "A node lost its data, and clients could not tell when: its clock jumped, or it hides its identity."
+        case .clockSteps:
+            "A node's clock jumped forward, so keys expired early. Only a fencing token makes this harmless."
+        case .clockRates: "Clock rates differed by more than the drift factor, so keys expired early."
+        case .promptWrites: "The holder was paused between its check and its write. Only a fencing token prevents this."
+        case .numbers: "Nodes lost their fencing counters, and a client's wall clock was behind the last token."
+        case .oneNodeList: "Clients used different servers for the same lock."
+        case .reclaim:
+            "Nodes lost the holder's key, and the holder did not restore it within the quarantine. A quarantine of the "
+                + "TTL plus 1 % and 5 s prevents this."
+        case .bootClocks: "The holder's clock stood still while its virtual machine was stopped."
+        }
+    }
 
     /// Whether a breach of the assumption can cause a failure of this oracle.
     package func explanations(_ oracle: Oracle) -> Bool {

@@ -11,8 +11,6 @@ extension Checker {
             findings.breaches.append(
                 Breach(assumption: assumption, at: now, latest: now, subject: subject, latestSubject: subject))
         }
-        guard isTracing else { return }
-        trace.append(TraceRecord(.breach, at: now, text: "\(subject): no longer true that \(assumption.rawValue)"))
     }
 
     // MARK: Configuration and clock rates
@@ -26,7 +24,9 @@ extension Checker {
     /// Updates the agreement of the clocks after a change of a rate. A disagreement until now counts as well.
     mutating func updateRates(_ subject: @autoclosure () -> String) {
         if !clockRatesAgree { breach(.clockRates, subject()) }
-        let fastest = nodes.reduce(Int64.min) { max($0, $1.clock.rate) }
+        // A node's clock ends keys, and a client's clock ends the quarantine.
+        let clocks = nodes.map(\.clock) + (options.toleratesAmnesia ? clients.map(\.clock) : [])
+        let fastest = clocks.reduce(Int64.min) { max($0, $1.rate) }
         clockRatesAgree = clients.allSatisfy { fastest - $0.clock.rate <= $0.rules.driftPartsPerMillion * 1_000 }
         if !clockRatesAgree { breach(.clockRates, subject()) }
     }
@@ -37,7 +37,7 @@ extension Checker {
         clients[client].gain +=
             wall.reading(at: now) - before.wall.reading(at: now)
             - (clock.reading(at: now) - before.clock.reading(at: now))
-        if wall.isStopped != before.wall.isStopped { breach(.bootClocks, "client \(client)") }
+        if wall.isStopped != before.wall.isStopped { breach(.bootClocks, "\(client: client)") }
         if wall.isStopped, !before.wall.isStopped { clients[client].stoppedAt = now }
         if !wall.isStopped, before.wall.isStopped {
             let length = now - before.stoppedAt
@@ -47,7 +47,7 @@ extension Checker {
                 clients[client].doubtsNodesUntil = now + options.reconnectBound + 2 * before.rules.recovery.count
             }
         } else if clients[client].wallIsBehind > 0, wall.reading(at: now) > before.wall.reading(at: now) {
-            breach(.bootClocks, "client \(client)")
+            breach(.bootClocks, "\(client: client)")
             clients[client].wallIsBehind = 0
         }
         clients[client].clock = clock
@@ -61,10 +61,10 @@ extension Checker {
         let hasKeys =
             evidence == .sights || nodes[node].keys.indices.contains { nodes[node].live($0, at: now) != nil }
         // Without a key on the node, no key ends early.
-        if step > 0, hasKeys { breach(.clockSteps, "node \(node)") }
+        if step > 0, hasKeys { breach(.clockSteps, "\(node: node)") }
         // The end of a quarantine is recorded by this clock too.
         if step > 0, isRecovering(node), nodes[node].recordedAt > nodes[node].forgotAt {
-            breach(.record, "node \(node)")
+            breach(.record, "\(node: node)")
         }
         if step < 0 {
             setBack -= step
@@ -73,7 +73,7 @@ extension Checker {
         }
         if step != 0 { doubt(node) }
         nodes[node].clock = clock
-        updateRates("node \(node)")
+        updateRates("\(node: node)")
         defer { nodes[node].behind = max(nodes[node].behind - step, 0) }
         guard step > 0 else { return }
         nodes[node].jumpedAt = now
@@ -89,7 +89,7 @@ extension Checker {
         case .restart where options.toleratesAmnesia: doubt(node)
         case .restart, .unseen:
             doubt(node)
-            breach(.memory, "node \(node)")
+            breach(.memory, "\(node: node)")
         }
     }
 
@@ -98,7 +98,7 @@ extension Checker {
     mutating func recordNumberLost(_ what: HistoryRecord.What, _ resource: Int, _ number: Int64?) {
         guard case .numberLost(let node, _, _) = what else { return }
         fencing.loseNumber(upTo: number ?? .max, of: resource, on: node, at: now)
-        checkLostNumbers("node \(node)")
+        checkLostNumbers("\(node: node)")
     }
 
     /// Records a breach if lost numbers can do harm: if a client may propose a lower number by its clock. An attempt

@@ -7,6 +7,7 @@ extension Checker {
         switch what {
         case .asked(let caller, let request):
             tickets += 1
+            findings.measurements.requests += 1
             callers[caller].phase = .waiting
             callers[caller].resource = request.resource
             callers[caller].ticket = tickets
@@ -21,6 +22,7 @@ extension Checker {
             checkIdleness(after: caller)
         case .granted(let caller, let resource, let attempt, let validUntil, let token, let attempts):
             recordGrant(caller, resource, attempt, validUntil, token)
+            measureGrant(to: caller)
             checkOvertaking(by: caller)
             checkIdleness(after: caller)
             checkAttempts(caller, attempts)
@@ -29,7 +31,8 @@ extension Checker {
             checkAge(caller)
             if options.hasCapacity { checked(.load) }
             checkCountedVotes(callers[caller].hold)
-        case .refused(let caller, let attempts, let wasOutvoted):
+        case .refused(let caller, let attempts, let wasOutvoted, let isFailure):
+            measureRefusal(to: caller, isFailure: isFailure)
             checkAttempts(caller, attempts)
             recordRefusal(caller)
             checkIdleness(after: caller)
@@ -82,12 +85,12 @@ extension Checker {
             guard length / 2 > clients[client].pausedTime else { return }
             violate(
                 .answers,
-                "client \(client) was told that it did not run for \(Format.length(length)), and it did not run for "
+                "\(client: client) reported a pause of \(Format.length(length)), but was paused for only "
                     + Format.length(clients[client].pausedTime))
-        case .strayAnswer(let client, let text): violate(.answers, "client \(client) was \(text)")
+        case .strayAnswer(let client, let text): violate(.answers, "\(client: client) was \(text)")
         case .unanswered(let client):
             checked(.answers)
-            violate(.answers, "client \(client) did not end: somebody waits for an answer")
+            violate(.answers, "\(client: client) could not exit, because a request was never answered")
         default: break
         }
     }
@@ -97,12 +100,13 @@ extension Checker {
         let client = callers[caller].client
         guard options.hasCapacity, !clients[client].isShuttingDown else { return }
         checked(.load)
-        violate(.load, "client \(client) \(failure), although the nodes could have served all its requests in time")
+        violate(.load, "\(client: client) \(failure), although the nodes could have served all its requests in time")
     }
 
     /// Must be called when a resource begins or ceases to be wanted or held.
     mutating func changed(_ resource: Int) {
-        if evidence == .everything { tallyWait(resource) }
+        updateOutage()
+        tallyWait(resource)
     }
 
     private mutating func recordGrant(
@@ -111,7 +115,7 @@ extension Checker {
         checked(.answers)
         let client = callers[caller].client
         if evidence == .everything, callers[caller].phase != .waiting {
-            violate(.answers, "client \(client) was granted a lock that it does not wait for")
+            violate(.answers, "\(client: client) was granted a lock that it does not wait for")
         }
         (callers[caller].phase, callers[caller].renewedAt) = (.held, now)
         callers[caller].grantedOnClock = clientTime(client)
@@ -126,7 +130,7 @@ extension Checker {
         checked(.answers)
         let client = callers[caller].client
         if evidence == .everything, callers[caller].phase != .waiting {
-            violate(.answers, "client \(client) was refused a lock that it does not wait for")
+            violate(.answers, "\(client: client) was refused a lock that it does not wait for")
         }
         checkPromptness(caller)
         callers[caller].phase = .idle
@@ -143,7 +147,7 @@ extension Checker {
     private mutating func checkPromptness(_ caller: Int) {
         let client = callers[caller].client
         let deadline = callers[caller].request.deadline
-        guard evidence == .everything, deadline < .distantFuture, clients[client].isRunning,
+        guard judgesProgress, deadline < .distantFuture, clients[client].isRunning,
             clients[client].faults.isQuiet(since: trueTime(of: deadline, client))
         else { return }
         let late = clientTime(client) - deadline
@@ -170,8 +174,7 @@ extension Checker {
         guard late > bound else { return }
         violate(
             .answers,
-            "client \(client) was refused \(Format.length(late.count)) after the deadline of its request, and nothing kept it "
-                + "from telling before")
+            "\(client: client) was refused \(Format.length(late.count)) after the deadline of its request")
     }
 
     /// Checks a duration of an event. The clock is that of the client's machine, but read outside of its process.
@@ -181,7 +184,7 @@ extension Checker {
         guard abs((length - measured).count) > SimulationOptions.milliseconds(1) else { return }
         violate(
             .durations,
-            "an event of client \(callers[caller].client) says \(Format.length(length.count)), and a clock beside it measured "
+            "an event of \(client: callers[caller].client) reports \(Format.length(length.count)), but the true duration is "
                 + Format.length(measured.count))
     }
 
@@ -189,9 +192,10 @@ extension Checker {
         checked(.answers)
         if evidence == .everything, callers[caller].phase != .held || callers[caller].isLost {
             return violate(
-                .answers, "client \(callers[caller].client) was told of the loss of a lock that it does not hold")
+                .answers, "\(client: callers[caller].client) was told of the loss of a lock that it does not hold")
         }
         callers[caller].isLost = true
+        findings.measurements.lostGrants.insert(callers[caller].hold)
         // The report of a loss may come before the report of the extension.
         if evidence == .sights { extendHold(callers[caller].hold, to: validUntil) }
         closeHold(callers[caller].hold, "lost")
@@ -206,7 +210,7 @@ extension Checker {
             && (holders.all[hold].end <= now || !holders.all[hold].isOpen)
         if evidence == .everything, callers[caller].phase != .releasing, !isOverAtShutdown {
             return violate(
-                .answers, "client \(callers[caller].client) was told of a release that nobody asked for")
+                .answers, "\(client: callers[caller].client) was told of a release that nobody asked for")
         }
         closeHold(hold, "shut down")
         if hold >= 0 { endAttempt(Int(holders.all[hold].attempt)) }
@@ -228,9 +232,9 @@ extension Checker {
             case .waiting
             where caller.request.deadline + Nanoseconds(grace + longestInterruption) < clientTime(caller.client):
                 violate(
-                    .answers, "client \(caller.client) waits for an answer long after the deadline of its request")
+                    .answers, "\(client: caller.client) waits for an answer long after the deadline of its request")
             case .releasing where now - caller.releaseAsked > grace + longestPause:
-                violate(.answers, "client \(caller.client) waits for the end of a release")
+                violate(.answers, "\(client: caller.client) waits for the end of a release")
             case .idle, .waiting, .held, .releasing: break
             }
         }

@@ -44,7 +44,7 @@ extension Checker {
         checked(.clockWatch)
         violate(
             .clockWatch,
-            "\(name(ofHold: index)) believes that it holds resource \(Format.letter(hold.resource)) a second after "
+            "\(name(ofHold: index)) still relies on lock \(Format.letter(hold.resource)) a second after "
                 + "clocks were set forward, and \(gone.count) of \(view.count) nodes do not have its key")
     }
 
@@ -58,7 +58,8 @@ extension Checker {
         checked(.falseAlarm)
         guard nodes[node].doubtfulUntil == -Clock.never else { return }
         violate(
-            .falseAlarm, "client \(client) quarantined node \(node), and nothing had happened to its clock or its keys")
+            .falseAlarm,
+            "\(client: client) quarantined \(node: node), and nothing had happened to its clock or its keys")
     }
 
     /// Whether the client could read the node's clock for all of the bound.
@@ -109,7 +110,7 @@ extension Checker {
         guard clients[hold.client].margin(without: gone) <= 0 else { return }
         violate(
             .clockWatch,
-            "\(name(ofHold: index)) believes that it holds resource \(Format.letter(hold.resource)) after a node answered "
+            "\(name(ofHold: index)) still relies on lock \(Format.letter(hold.resource)) after a node answered "
                 + "that its key is gone, and \(gone.count) of \(view.count) nodes do not have it")
     }
 }
@@ -172,7 +173,7 @@ extension Checker {
         }
         violate(
             .clockWatch,
-            "\(name(hold.attempt)) was granted with \(counted.count) of \(view.count) nodes whose clocks its client had no "
-                + "reason to doubt")
+            "\(name(hold.attempt)) was granted with \(counted.count) of \(view.count) nodes whose clocks its client could "
+                + "trust")
     }
 }

@@ -74,13 +74,13 @@ extension Checker {
         let hold = holders.all[index]
         guard let token = hold.fencingToken else {
             guard hold.client < options.fencedClients else { return }
-            return violate(.answers, "client \(hold.client) asked for a fencing token and was granted none")
+            return violate(.answers, "\(client: hold.client) asked for a fencing token and was granted none")
         }
         checked(.fencingRange)
         if token > Limits.fencingProposal + Self.longestChain {
             violate(
                 .fencingRange,
-                "\(name(ofHold: index)) was granted the token \(token), which no clock and no raises explain")
+                "\(name(ofHold: index)) was granted the token \(token), which is higher than any clock or counter")
         }
         let began = beganAt(index)
         let proposal = min(callers[hold.caller].request.wall?.microseconds ?? 0, Limits.fencingProposal)
@@ -115,7 +115,7 @@ extension Checker {
         }
         if fencing.add(grant, on: resource) {
             let node = fencing.lastLoser(of: resource)
-            checkLostNumbers("node \(node)")
+            checkLostNumbers("\(node: node)")
         }
     }
 

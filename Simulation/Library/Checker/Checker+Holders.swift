@@ -47,8 +47,8 @@ struct Holders: Sendable {
     var believers: [[Int]]
     /// The latest lease of each resource; -1 for none.
     var latest: [Int]
-    /// The latest end of a belief that is counted in ``Findings/heldTime``.
-    var countedUntil: Int64 = 0
+    /// The pairs of leases that overlap now.
+    var overlaps: [(holds: [Int], since: Int64)] = []
 
     init(resources: Int) {
         believers = Array(repeating: [], count: resources)
@@ -78,14 +78,14 @@ extension Checker {
             let other = attempts[Int(attempt)].hold
             if other >= 0 {
                 violate(
-                    .ownerIDReuse, "client \(client) was granted two locks with the owner ID of attempt #\(attempt)")
+                    .ownerIDReuse, "\(client: client) was granted two locks with the owner ID of attempt #\(attempt)")
             }
             checkLength(ofGranted: Int(attempt))
             attempts[Int(attempt)].hold = index
             // A refusal just before was that of another caller.
             attempts[Int(attempt)].endedAt = -1
         } else if evidence == .everything {
-            violate(.answers, "client \(client) was granted a lock without an attempt")
+            violate(.answers, "\(client: client) was granted a lock without an attempt")
         }
         checkOverlap(index, since: now)
         if !isPlain(resource) {
@@ -93,12 +93,12 @@ extension Checker {
             checkPassing(index)
         }
         if isPlain(resource) { checkFencing(index, on: resource) }
-        for name in 0..<options.resources where holders.all[index].names & 1 << UInt32(name) != 0 {
+        for name in options.uses.indices where holders.all[index].names & 1 << UInt32(name) != 0 {
             checkFencing(index, on: name)
         }
         holders.believers[resource].append(index)
-        if evidence == .everything { tallyWait(resource) }
-        recordBelief(index)
+        changed(resource)
+        trace(.hold, ofHold: index)
         measure(index, at: now)
         checks.add(.beliefEnd, index, at: end)
     }
@@ -133,7 +133,8 @@ extension Checker {
         holders.all[index].end = trueTime(of: hold.validUntil, hold.client)
         holders.believers[hold.resource].append(index)
         checkOverlap(index, since: now)
-        if evidence == .everything { tallyWait(hold.resource) }
+        changed(hold.resource)
+        trace(.hold, ofHold: index)
         checks.add(.beliefEnd, index, at: max(holders.all[index].end, now))
     }
 
@@ -145,14 +146,15 @@ extension Checker {
         if hold.isOpen, holders.all[index].end < hold.end {
             checks.add(.beliefEnd, index, at: max(holders.all[index].end, now))
         }
-        recordBelief(index)
+        trace(.hold, ofHold: index)
     }
 
     mutating func beliefMayEnd(_ index: Int) {
         guard holders.all[index].isOpen else { return }
         guard holders.all[index].end <= now else { return checks.add(.beliefEnd, index, at: holders.all[index].end) }
         mark(.keyExpired)
-        close(index, at: holders.all[index].end, "its end came")
+        close(index, at: holders.all[index].end, "expired")
+        findings.measurements.lostGrants.insert(index)
         holders.all[index].hasLapsed = true
     }
 
@@ -164,33 +166,13 @@ extension Checker {
     private mutating func close(_ index: Int, at moment: Int64, _ reason: String) {
         measure(index, at: min(moment, holders.all[index].end - 1))
         countExplained(index)
-        countHeldTime(index, until: moment)
+        measureEnd(ofHold: index, at: moment)
         holders.all[index].isOpen = false
         let resource = holders.all[index].resource
         holders.believers[resource].removeAll { $0 == index }
-        if evidence == .everything {
-            checkPolling(index)
-            tallyWait(resource)
-        }
-        guard isTracing else { return }
-        trace.append(
-            TraceRecord(
-                .disbelieve, at: now, client: holders.all[index].client, worker: holders.all[index].caller,
-                resource: resource, attempt: holders.all[index].attempt, text: reason))
-    }
-
-    mutating func countHeldTime(_ index: Int, until end: Int64) {
-        findings.heldTime += max(end - max(holders.all[index].grantedAt, holders.countedUntil), 0)
-        holders.countedUntil = max(holders.countedUntil, end)
-    }
-
-    private mutating func recordBelief(_ index: Int) {
-        guard isTracing else { return }
-        trace.append(
-            TraceRecord(
-                .believe, at: now, client: holders.all[index].client, worker: holders.all[index].caller,
-                resource: holders.all[index].resource, attempt: holders.all[index].attempt,
-                value: holders.all[index].end))
+        if judgesProgress { checkPolling(index) }
+        changed(resource)
+        trace(.holdEnd, ofHold: index, reason)
     }
 
     /// Compares a belief with all others since a moment.
@@ -221,16 +203,11 @@ extension Checker {
         let end = seconds(holders.all[other].end)
         for hold in [other, index] { markIfExposed(hold, at: now) }
         let violatedAssumption = violatedAssumption(for: .overlap, between: other, index)
-        guard let voters = doubleVoters(other, index) else {
-            return violate(
-                .overlap, violatedAssumption: violatedAssumption,
-                "\(name(ofHold: other)) and \(name(ofHold: index)) both hold resource \(resource); the first until \(end)"
-            )
-        }
+        holders.overlaps.append(([other, index], now))
         violate(
             .overlap, violatedAssumption: violatedAssumption,
-            "\(voters) voted for \(name(ofHold: index)) while \(name(ofHold: other)) still held resource \(resource), until "
-                + end)
+            "\(name(ofHold: index)) was granted lock \(resource) while the lease of \(name(ofHold: other)) was valid until \(end)"
+                + doubleVoters(other, index))
     }
 }
 
@@ -262,23 +239,14 @@ extension Checker {
         let margin = clients[holders.all[index].client].margin(without: gone)
         findings.leastMargin = min(findings.leastMargin ?? margin, margin)
         if margin == 1 { mark(.keyOutlivedByLease) }
-        if isTracing {
-            trace.append(
-                TraceRecord(
-                    .margin, at: moment, client: holders.all[index].client, resource: holders.all[index].resource,
-                    attempt: holders.all[index].attempt, value: Int64(max(margin, 0))))
-        }
-        guard margin <= 0 else {
-            return
-        }
+        guard margin <= 0 else { return }
         // A broken run may have thousands of these, so the message is made for only one of them.
         let violatedAssumption = violatedAssumption(forMarginOf: index, without: gone, at: moment)
         guard !isKnown(.quorumMargin, isExplained: violatedAssumption != nil) else { return }
         keep(
             .quorumMargin, violatedAssumption: violatedAssumption,
-            "\(name(ofHold: index)) believes that it holds resource \(Format.letter(holders.all[index].resource)) until "
-                + "\(seconds(holders.all[index].end)), but \(gone.count) of \(view.count) nodes do not have its key: another "
-                + "could get the lock now", at: moment)
+            "\(name(ofHold: index)) had a valid lease on lock \(Format.letter(holders.all[index].resource)), but \(gone.count) of "
+                + "\(Format.count(view.count, "node")) lacked its key, so a second holder was possible", at: moment)
     }
 
     /// Measures all open leases. Must be called before a node changes by anything but a command of the library, and

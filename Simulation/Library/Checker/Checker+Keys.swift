@@ -11,24 +11,24 @@ extension Checker {
         case .set(let other):
             if case .verb(.repair) = operation { mark(.repaired) }
             if let other {
-                violate(.ownership, "SET of \(name(attempt)) replaced the key of \(name(other)) on node \(node)")
+                violate(.ownership, "SET of \(name(attempt)) replaced the key of \(name(other)) on \(node: node)")
             }
         case .created:
-            violate(.ownership, "an extension of \(name(attempt)) set a key that was not there on node \(node)")
+            violate(.ownership, "an extension of \(name(attempt)) set a key that was not there on \(node: node)")
         case .raised(let owner):
             if owner != attempt {
-                violate(.ownership, "\(name(attempt)) raised the expiry of \(name(owner))'s key on node \(node)")
+                violate(.ownership, "\(name(attempt)) raised the expiry of \(name(owner))'s key on \(node: node)")
             }
         case .numbered(let owner):
             if owner != attempt {
                 violate(
                     .ownership,
-                    "\(name(attempt)) raised the number of a lock on node \(node) that it did not have there")
+                    "\(name(attempt)) raised the fencing counter of a lock on \(node: node) without holding it there")
             }
         case .deleted(let owner):
             if owner != attempt {
                 violate(
-                    .ownership, "a release of \(name(attempt)) deleted the key of \(name(owner)) on node \(node)")
+                    .ownership, "a release of \(name(attempt)) deleted the key of \(name(owner)) on \(node: node)")
             }
         }
         checked(.ownership)
@@ -42,7 +42,7 @@ extension Checker {
         guard record.client != client || record.life != clients[client].life || record.releasedOn.contains(node) else {
             return
         }
-        violate(.ownerIDReuse, "client \(client) used the owner ID of attempt #\(attempt) for another attempt")
+        violate(.ownerIDReuse, "\(client: client) used the owner ID of attempt #\(attempt) for another attempt")
     }
 
     // MARK: Repairs
@@ -107,7 +107,7 @@ extension Checker {
                 violate(
                     .orphanKey,
                     "the attempt of \(name(Int32(index))) was over at \(seconds(attempt.endedAt)), and its key is still "
-                        + "on node \(node), which would have executed its release")
+                        + "on \(node: node), which would have executed its release")
             }
         }
         if isLeft { checks.add(.orphanCheck, index, at: now + max(grace, attempt.ttl / 6)) }
@@ -138,8 +138,8 @@ extension Checker {
         violate(
             .orphanKey,
             left < 0
-                ? "the key of resource \(Format.letter(resource)) on node \(node) has no expiry"
-                : "the key of resource \(Format.letter(resource)) on node \(node) ends in \(left) ms, later than the library sets it"
+                ? "the key of lock \(Format.letter(resource)) on \(node: node) has no expiry"
+                : "the key of lock \(Format.letter(resource)) on \(node: node) ends in \(left) ms, later than the library sets it"
         )
     }
 
@@ -147,7 +147,7 @@ extension Checker {
         checked(.orphanKey)
         violate(
             .orphanKey,
-            "the key of resource \(Format.letter(resource)) is still on node \(node), though every ttl is over"
+            "the key of lock \(Format.letter(resource)) is still on \(node: node), though every TTL has expired"
                 + (left < 0 ? "; it has no expiry" : ""))
     }
 }

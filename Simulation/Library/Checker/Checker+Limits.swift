@@ -47,7 +47,7 @@ extension Checker {
         guard count > most else { return }
         violate(
             .limits,
-            "client \(callers[caller].client) made \(count) attempts for a request that may make \(most)")
+            "\(client: callers[caller].client) made \(count) attempts for a request that may make \(most)")
     }
 
     /// Checks an extension: a TTL that is shorter than the rest of the lease must not shorten it.
@@ -98,8 +98,8 @@ extension Checker {
             guard holders.all[index].isOpen, holders.all[index].end > now else { continue }
             violate(
                 .clockWatch,
-                "the wall clock of client \(client) gained \(Format.length(gain)) on its boot clock, and "
-                    + "\(name(ofHold: index)) still believes in a lease that is over if that time passed")
+                "the wall clock of \(client: client) gained \(Format.length(gain)) on its boot clock, and "
+                    + "\(name(ofHold: index)) still relies on a lease that may have expired")
         }
     }
 

@@ -33,6 +33,7 @@ extension Checker {
         if links[link].recordID != nil, facts.record == nil, facts.incarnation == links[link].incarnation, !isFirstSight
         {
             links[link].vanishedAt = now
+            links[link].vanishedOnClock = clientTime(client)
         }
         (links[link].recordID, links[link].incarnation) = (record?.id, facts.incarnation)
         guard facts.name ?? nodes[node].run == nodes[node].run || connection != 0 else { return }
@@ -40,7 +41,7 @@ extension Checker {
             nodes[node].metAt = now
         }
         // The record may be from before the loss.
-        if isRecovering(node), facts.ownRecord != nil, facts.incarnation == nil { breach(.record, "node \(node)") }
+        if isRecovering(node), facts.ownRecord != nil, facts.incarnation == nil { breach(.record, "\(node: node)") }
     }
 
     /// Whether a client could get the node's vote. After a loss of data, that is so when the danger is over, or when a client has
@@ -62,8 +63,9 @@ extension Checker {
             clockRatesAgree
         else { return }
         checked(.quarantine)
-        guard now < vanishedAt + options.shortestQuarantine / 10 * 9 else { return }
-        violate(.quarantine, "client \(client) asked node \(node) for a lock, although it had seen its record vanish")
+        let waited = clientTime(client) - links[linkIndex(client, node)].vanishedOnClock
+        guard waited.count < options.shortestQuarantine / 10 * 9 else { return }
+        violate(.quarantine, "\(client: client) asked \(node: node) for a lock, although it had seen its record vanish")
     }
 
     /// Whether the client may have the node in quarantine, also because of something that a history does not show.
@@ -84,7 +86,7 @@ extension Checker {
         guard end > latest, clients[client].beganAt > scene.metAt else { return }
         violate(
             .recovery,
-            "a new process of client \(client) waits for node \(node) until \(seconds(end)), beyond one quarantine")
+            "a new process of \(client: client) waits for \(node: node) until \(seconds(end)), beyond one quarantine")
     }
 
     /// A lease that renews itself is not lost to restarts and failovers, if its client is connected to the nodes in time. A

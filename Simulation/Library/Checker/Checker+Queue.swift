@@ -71,7 +71,7 @@ extension Checker {
             if now - since > handOverBound {
                 violate(
                     .idle,
-                    "resource \(Format.letter(resource)) was free for the caller that had waited longest, and nobody got it for "
+                    "lock \(Format.letter(resource)) was free for the caller that had waited longest, and nobody got it for "
                         + Format.length(now - since))
             }
         }
@@ -125,7 +125,7 @@ extension Checker {
             guard other.askedAt + orderMargin(of: other) + errorAtStart(winner) < winner.askedAt else { continue }
             violate(
                 .overtaking,
-                "client \(winner.client) was granted resource \(Format.letter(resource)), and client \(other.client) had asked "
+                "\(client: winner.client) was granted lock \(Format.letter(resource)), and \(client: other.client) had asked "
                     + "\(Format.length(winner.askedAt - other.askedAt)) earlier")
         }
     }
@@ -146,7 +146,7 @@ extension Checker {
         else { return }
         violate(
             .idle,
-            "client \(loser.client) was refused a free name that client \(waiter.client) had kept reserved for "
+            "\(client: loser.client) was refused a free name that \(client: waiter.client) had kept reserved for "
                 + Format.length(now - waiter.askedAt))
     }
 
@@ -164,6 +164,6 @@ extension Checker {
         guard others.isEmpty, let client = turns[resource].refusedClient.take() else { return }
         violate(
             .winner,
-            "client \(client) was refused resource \(Format.letter(resource)), which was free, and nobody else got it")
+            "\(client: client) was refused lock \(Format.letter(resource)), which was free, and nobody else got it")
     }
 }

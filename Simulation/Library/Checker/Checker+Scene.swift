@@ -176,6 +176,7 @@ struct LinkScene: Sendable {
     var metAt = -Clock.never
     /// When the client last saw that the record had vanished.
     var vanishedAt = -Clock.never
+    var vanishedOnClock = Instant(nanoseconds: 0)
     /// Until when the client may have the node in quarantine.
     var mayWaitUntil = -Clock.never
 }
@@ -290,7 +291,7 @@ extension Checker {
         case .nodeDeposed(let node):
             for client in clients.indices { endConnection(client, node) }
             // Without the quarantine, nothing keeps clients of the old and of the new primary apart.
-            if !options.toleratesAmnesia { breach(.oneNodeList, "node \(node)") }
+            if !options.toleratesAmnesia { breach(.oneNodeList, "\(node: node)") }
         case .connectionEnded(let client, let node): endConnection(client, node)
         case .key(let node, let resource, let key, let cause): recordKey(node, resource, key, cause)
         case .keysLost(let node, let cause):
@@ -309,16 +310,16 @@ extension Checker {
         case .healed: restartWaits()
         case .broke(let assumption, let subject): breach(assumption, subject)
         case .writeSent(let grant, let plannedAt, let isHeldUp): recordWriteSent(grant, plannedAt, isHeldUp)
-        case .writeArrived(let grant, let checkedAt, let isAccepted, let isVisit):
-            recordWrite(grant, checkedAt: checkedAt, isAccepted: isAccepted, isVisit: isVisit)
+        case .writeArrived(let grant, let checkedAt, let isAccepted):
+            recordWrite(grant, checkedAt: checkedAt, isAccepted: isAccepted)
         case .strangeExpiry(let node, let resource, let left): recordStrangeExpiry(node, resource, left)
         case .keyLeft(let node, let resource, let left): recordKeyLeft(node, resource, left)
         case .starved(let resources):
             checked(.liveness)
-            violate(.liveness, "all faults are over, and these resources are not granted: \(resources)")
+            violate(.liveness, "these locks were not granted after the last fault: \(resources)")
         case .canary:
             checked(.canary)
-            violate(.canary, "this failure is made on purpose")
+            violate(.canary, "the canary always fails")
         }
     }
 
@@ -470,7 +471,7 @@ extension Checker {
             clients[client].gain = 0
             clients[client].unseenStop = nil
             for node in 0..<options.nodes { links[linkIndex(client, node)].readings = ClockReadings() }
-            updateRates("client \(client)")
+            updateRates("\(client: client)")
             if options.rollout != nil {
                 clients[client].lists = options.lists(of: client, at: now).map { NodeSet($0) }
                 restartWaits()
@@ -481,8 +482,8 @@ extension Checker {
         case .clientClock(let client, let clock, let wall):
             measureAll()
             recordClocks(client, clock, wall)
-            updateRates("client \(client)")
-            checkLostNumbers("client \(client)")
+            updateRates("\(client: client)")
+            checkLostNumbers("\(client: client)")
             for index in holders.open() where holders.all[index].client == client { recomputeEnd(index) }
         case .clientPaused(let client, let isPaused):
             clients[client].pauses += isPaused ? 1 : -1
@@ -500,6 +501,7 @@ extension Checker {
     private mutating func endProcess(_ client: Int, _ reason: String) {
         let open = holders.open().filter { holders.all[$0].client == client }
         if !open.isEmpty, reason == HistoryRecord.crashed { mark(.clientCrashedHolding) }
+        findings.measurements.lostGrants.formUnion(open)
         for index in open { closeHold(index, reason) }
         for caller in callers.indices where callers[caller].client == client {
             callers[caller] = CallerScene(client: client)

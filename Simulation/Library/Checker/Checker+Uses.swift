@@ -40,7 +40,7 @@ extension Checker {
         case .errorReply: nodes[node].erredAt = now
         case .partlySet:
             checked(.allOrNone)
-            violate(.allOrNone, "node \(node) set some of the names that \(name(attempt)) wants, and not all")
+            violate(.allOrNone, "\(node: node) set some of the names that \(name(attempt)) wants, and not all")
         case .set: if options.use(of: resource) == .several { checked(.allOrNone) }
         case .none, .created, .raised, .numbered, .deleted, .missing: break
         }
@@ -84,7 +84,7 @@ extension Checker {
         guard holders.all[index].end > now, others.count >= options.permits else { return }
         violate(
             .permits,
-            "\(name(ofHold: index)) holds resource \(Format.letter(resource)) beside \(others.count) others, and it has "
+            "\(name(ofHold: index)) holds lock \(Format.letter(resource)) beside \(others.count) others, and it has "
                 + "\(options.permits) permits")
     }
 
@@ -105,8 +105,8 @@ extension Checker {
             guard wait > passingBound else { continue }
             violate(
                 .passing,
-                "\(name(hold.attempt)) was let in as a reader of resource \(Format.letter(hold.resource)), and client "
-                    + "\(caller.client) had waited to write for \(Format.length(wait))")
+                "\(name(hold.attempt)) was let in as a reader of lock \(Format.letter(hold.resource)), and "
+                    + "\(client: caller.client) had waited to write for \(Format.length(wait))")
         }
     }
 
@@ -141,7 +141,7 @@ extension Checker {
             guard !reservation.isForgotten || reservation.rememberedBy.count >= options.quorum else { continue }
             violate(
                 .minimumHold,
-                "resource \(Format.letter(resource)) was to be held by \(name(reservation.attempt)) until "
+                "lock \(Format.letter(resource)) was to be held by \(name(reservation.attempt)) until "
                     + "\(seconds(reservation.until)), and was granted by \(name(attempt))")
         }
     }

@@ -16,6 +16,7 @@ struct Starvation: Sendable {
 extension Checker {
     /// Must be called when a resource begins or ceases to be wanted or held.
     mutating func tallyWait(_ resource: Int) {
+        guard judgesProgress else { return }
         if waits[resource].since >= 0 {
             waits[resource].total += now - waits[resource].since
             waits[resource].attempts += 1
@@ -44,13 +45,13 @@ extension Checker {
         let isSplit = attempts > 20
         violate(
             isSplit ? .livelock : .liveness,
-            "resource \(Format.letter(resource)) was wanted and free for \(wait) with no fault in force, and nobody got it"
-                + (isSplit ? " in some \(attempts) attempts: the votes are split again and again" : ""))
+            "lock \(Format.letter(resource)) was wanted and free for \(wait) without any fault, and nobody got it"
+                + (isSplit ? " in some \(attempts) attempts: the votes keep splitting" : ""))
     }
 
     /// Starts all waits anew, because a fault began or ended.
     mutating func restartWaits() {
-        guard evidence == .everything else { return }
+        guard judgesProgress else { return }
         // Faults can hide a jump of a clock until now. A client quarantines the node from when it first reads the clock.
         let longest = clients.reduce(options.ttl) { max($0, $1.rules.recovery.count) }
         for node in nodes.indices where nodes[node].jumpedAt > -Clock.never {
@@ -81,7 +82,7 @@ extension Checker {
         }
         violate(
             .lostWakeUp,
-            "resource \(Format.letter(resource)) was wanted, and free on a quorum since \(seconds(free)), and nobody tried "
+            "lock \(Format.letter(resource)) was wanted, and free on a quorum since \(seconds(free)), and nobody tried "
                 + "to get it for \(Format.length(now - max(since, free)))")
     }
 
@@ -128,7 +129,7 @@ extension Checker {
         }
         guard evidence == .everything else { return }
         if !callers.contains(where: { $0.client == client && $0.resource == resource && $0.phase == .waiting }) {
-            violate(.answers, "client \(client) sent an acquire that no request asked for")
+            violate(.answers, "\(client: client) sent an acquire that no request asked for")
         }
         if options.workersPerClient == 1 {
             callers[client].attempts += 1
@@ -157,7 +158,7 @@ extension Checker {
         guard holders.all[index].attemptsOfOthers > allowed else { return }
         violate(
             .polling,
-            "while \(name(ofHold: index)) held resource \(Format.letter(holders.all[index].resource)) for "
+            "while \(name(ofHold: index)) held lock \(Format.letter(holders.all[index].resource)) for "
                 + "\(Format.length(length)), others tried \(holders.all[index].attemptsOfOthers) times")
     }
 
@@ -174,7 +175,7 @@ extension Checker {
             guard callers[other].phase == .waiting, callers[other].ticket < callers[caller].ticket else { continue }
             violate(
                 .order,
-                "client \(client) was granted resource \(Format.letter(callers[caller].resource)) for a task that had come "
+                "\(client: client) was granted lock \(Format.letter(callers[caller].resource)) for a task that had come "
                     + "after another which still waits for it")
         }
     }

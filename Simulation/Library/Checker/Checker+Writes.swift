@@ -6,14 +6,11 @@ import RedlockCore
 struct WriteRecords: Sendable {
     /// Of all holds with an accepted write and a token, the one that was requested last; -1 for none.
     var latestFencedHold: [Int]
-    /// Of all holds that have accessed the resource, the one that was granted last; -1 for none.
-    var latestVisitor: [Int]
     /// Why the last late write of each holder was late, in words that follow the client's name.
     var delays: [Int: String] = [:]
 
     init(resources: Int) {
         latestFencedHold = Array(repeating: -1, count: resources)
-        latestVisitor = Array(repeating: -1, count: resources)
     }
 }
 
@@ -26,46 +23,33 @@ extension Checker {
         guard isHeldUp || now > plannedAt + writeTolerance else { return }
         let client = holders.all[grant].client
         writes.delays[grant] = delayStory(of: client, isHeldUp: isHeldUp)
-        breach(.promptWrites, "client \(client)")
+        breach(.promptWrites, "\(client: client)")
     }
 
-    mutating func recordWrite(_ grant: Int, checkedAt: Int64, isAccepted: Bool, isVisit: Bool) {
+    mutating func recordWrite(_ grant: Int, checkedAt: Int64, isAccepted: Bool) {
         let hold = holders.all[grant]
         let latest = holders.latest[hold.resource]
         let isLate = latest >= 0 && holders.all[latest].grantedAt > hold.grantedAt
-        if isTracing {
-            let outcome =
-                !isAccepted
-                ? "refused: a higher token was seen" : isVisit ? "read" : isLate ? "written too late" : "written"
-            trace.append(
-                TraceRecord(
-                    .write, at: now, client: hold.client, resource: hold.resource, attempt: hold.attempt, text: outcome)
-            )
+        guard isAccepted else {
+            findings.measurements.fencedWrites += 1
+            trace(.fencedWrite, ofHold: grant, "the resource refused a write with an old fencing token")
+            return mark(.writeFenced)
         }
-        guard isAccepted else { return mark(.writeFenced) }
-        recordVisitor(grant, isVisit)
-        guard !isVisit else { return }
         if hold.fencingToken != nil { checkOrder(grant) }
         // Between two holders with tokens only the order counts: the first write of the later holder shuts the earlier
         // one out.
         guard hold.fencingToken == nil || latest >= 0 && holders.all[latest].fencingToken == nil else { return }
         checked(.staleWrite)
         guard isLate else { return }
+        measureStaleWrite(of: grant)
         violate(
             .staleWrite, violatedAssumption: violatedAssumption(for: .staleWrite, between: grant, latest),
             lateWriteStory(of: grant, checkedAt: checkedAt, after: latest))
     }
 
-    /// Counts damage: the resource accepted a write of a holder after a later holder had accessed it. The later holder
-    /// relies on what it read then.
-    private mutating func recordVisitor(_ grant: Int, _ isVisit: Bool) {
-        let hold = holders.all[grant]
-        let latest = writes.latestVisitor[hold.resource]
-        if latest >= 0, holders.all[latest].grantedAt > hold.grantedAt {
-            if !isVisit { findings.damages += 1 }
-        } else {
-            writes.latestVisitor[hold.resource] = grant
-        }
+    private mutating func measureStaleWrite(of grant: Int) {
+        findings.measurements.staleWrites += 1
+        trace(.staleWrite, ofHold: grant, "the resource accepted a stale write")
     }
 
     /// Checks whether a holder that asked after this one was granted has written before it.
@@ -77,6 +61,7 @@ extension Checker {
         }
         checked(.outOfOrderWrite)
         if latest.began > own.grantedAt {
+            measureStaleWrite(of: writer)
             violate(
                 .outOfOrderWrite,
                 violatedAssumption: violatedAssumption(

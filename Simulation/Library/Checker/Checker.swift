@@ -23,6 +23,9 @@ package struct Checker: Sendable {
     /// The longest TTL that a client of this run asks for, in nanoseconds.
     let longestTTL: Int64
     let evidence: Evidence
+    /// Whether a slow answer is a bug. A user may describe a network or a load under which no lock can be quick, so there time is
+    /// only measured.
+    var judgesProgress: Bool { evidence == .everything && options.load == nil }
     /// Checks that are scheduled.
     var checks = EventQueue()
     package internal(set) var now: Int64 = 0
@@ -106,11 +109,12 @@ package struct Checker: Sendable {
         measureAll()
         for index in holders.open() {
             countExplained(index)
-            countHeldTime(index, until: end)
+            measureEnd(ofHold: index, at: end)
         }
+        updateOutage()
         // The run came to its end, so the promise of progress is kept.
         checked(.progress)
-        guard evidence == .everything else { return }
+        guard judgesProgress else { return }
         for resource in waits.indices { tallyWait(resource) }
         checkAnswers()
     }
@@ -145,10 +149,8 @@ package struct Findings: Sendable {
     /// How often each oracle checked something, by its place in `Oracle.allCases`.
     package var checked = Array(repeating: 0, count: Oracle.allCases.count)
     package var leastMargin: Int?
-    package var damages = 0
+    package var measurements = Measurements()
     package var fencedGrants = 0
-    /// The time in which somebody believed in a lease, in nanoseconds.
-    package var heldTime: Int64 = 0
     /// Grants that were checked without a violated assumption. For overlap and margin: no broken assumption took one of its keys
     /// before the end of the belief. For fenced grants: no lost number could have explained a token that is too low.
     package var unexplainedGrants = 0
@@ -165,8 +167,11 @@ extension Checker {
     /// Counts that an oracle checked something.
     @inline(__always)
     mutating func checked(_ oracle: Oracle) {
-        findings.checked[oracle.index] += 1
+        if judges(oracle) { findings.checked[oracle.index] += 1 }
     }
+
+    /// See ``judgesProgress``. A run that cannot go on is a bug under any load.
+    private func judges(_ oracle: Oracle) -> Bool { options.load == nil || !oracle.isLiveness || oracle == .progress }
 
     mutating func mark(_ mark: Mark) { findings.marks.insert(mark) }
 
@@ -177,7 +182,7 @@ extension Checker {
 
     /// Records a broken promise that this broken assumption explains; nil if there is none.
     mutating func violate(_ oracle: Oracle, violatedAssumption: Breach?, _ message: String) {
-        guard !isKnown(oracle, isExplained: violatedAssumption != nil) else { return }
+        guard judges(oracle), !isKnown(oracle, isExplained: violatedAssumption != nil) else { return }
         keep(oracle, violatedAssumption: violatedAssumption, message, at: now)
     }
 
@@ -187,7 +192,7 @@ extension Checker {
         findings.violations.append(
             Violation(oracle: oracle, at: moment, message: message, violatedAssumption: violatedAssumption))
         guard isTracing else { return }
-        trace.append(TraceRecord(.violation, at: moment, text: "\(oracle.rawValue): \(message)"))
+        trace.append(TraceRecord(.violation, at: moment, text: message))
     }
 
     /// Counts a broken promise; returns true if a similar one is already kept.
@@ -204,13 +209,19 @@ extension Checker {
     /// The name of an attempt in messages.
     func name(_ attempt: Int32) -> String {
         guard attempt >= 0 else { return "an unknown attempt" }
-        return "client \(attempts[Int(attempt)].client) (attempt #\(attempt))"
+        return "\(client: attempts[Int(attempt)].client)"
     }
 
-    func name(ofHold index: Int) -> String {
+    func name(ofHold index: Int) -> String { "\(client: holders.all[index].client)" }
+
+    func seconds(_ time: Int64) -> String { time < Clock.never ? Format.seconds(time) : "its clock resumes" }
+
+    mutating func trace(_ kind: TraceRecord.Kind, ofHold index: Int, _ text: String = "") {
+        guard isTracing else { return }
         let hold = holders.all[index]
-        return hold.attempt < 0 ? "client \(hold.client)" : name(hold.attempt)
+        trace.append(
+            TraceRecord(
+                kind, at: now, client: hold.client, worker: hold.caller, resource: hold.resource, attempt: hold.attempt,
+                value: hold.end, text: text))
     }
-
-    func seconds(_ time: Int64) -> String { time < Clock.never ? Format.seconds(time) : "its clock goes on" }
 }

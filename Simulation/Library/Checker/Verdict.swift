@@ -115,7 +115,7 @@ package enum Verdict: String, Hashable, Sendable {
     /// Every promise was kept.
     case held
     /// A promise was broken after an assumption was broken. This is no evidence against the library.
-    case inconclusive
+    case inconclusive = "outside-guarantee"
     /// A promise was broken, but no assumption was.
     case violated
 }

@@ -161,6 +161,7 @@ extension Clients {
         timeline.record(.clientEnded(client, reason))
         for worker in workers.indices where workers[worker].client == client {
             workers[worker].phase = .gone
+            workers[worker].writesPending = []
             workers[worker].lock = nil
             workers[worker].step &+= 1
             workers[worker].requests &+= 1

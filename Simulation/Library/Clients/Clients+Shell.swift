@@ -9,10 +9,8 @@ extension Clients {
     mutating func start(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {
         feed(.start, to: client, &network, &timeline)
         for worker in workers.indices where workers[worker].client == client {
-            workers[worker].phase = .thinking
-            if !options.scripted {
-                plan(worker, in: 1 + workers[worker].random.below(max(options.think, 1)), &timeline)
-            }
+            workers[worker].arrivals = arrivals?[worker].starting(at: timeline.now)
+            think(worker, &timeline)
         }
     }
 
@@ -37,7 +35,7 @@ extension Clients {
             processes[client].engine.wroteLate(batchesSince: time, at: time + Nanoseconds(options.writeDelay))
         }
         if let invariant = processes[client].engine.check() {
-            endWithoutProgress("in client \(client), it does not hold that \(invariant.rawValue)", &timeline)
+            endWithoutProgress("\(client: client) broke the invariant \"\(invariant.rawValue)\"", &timeline)
         }
         if isTurnRecorded { timeline.record(.turnEnded(client)) }
         guard processes[client].votes == (0, true) else { return setTimer(client, &timeline) }
@@ -55,7 +53,6 @@ extension Clients {
         case .broadcast(let command, let targets, _, let awaiting):
             processes[client].votes.inFlight += awaiting.count
             if case .raise = command.verb {
-                timeline.outcome.raises += 1
                 timeline.mark(.fencingTokenRaised)
             }
             let attempt = attempt(of: command, client, &timeline)
@@ -125,7 +122,7 @@ extension Clients {
         }
         let parts = processes[client].engine.dueParts(at: time).joined(separator: ", ")
         endWithoutProgress(
-            "client \(client) is due (\(parts)) after \(Limits.idleTimers) timers in a row, at one moment", &timeline)
+            "\(client: client) is due (\(parts)) after \(Limits.idleTimers) timers in a row, at one moment", &timeline)
     }
 
     /// Ends the run because it would not end by itself, or an engine's state is broken. This is recorded even after another violation.
@@ -185,19 +182,14 @@ extension Clients {
         }
     }
 
-    /// Adds a client's findings about nodes to the trace.
+    /// Adds a quarantine to the trace. The report has its end for requests, and jobs may wait longer.
     private func trace(_ report: Report, _ client: Int, _ timeline: inout Timeline) {
-        switch report {
-        case .quarantined(let index, let quarantine):
-            let node = processes[client].view[index]
-            let length = (quarantine.until - clientTime(client, at: timeline.now)).count
-            timeline.trace(
-                .client, client: client, node: node,
-                "has node \(node) wait for \(Format.length(length)): \(quarantine.reason.words)")
-        case .quarantineOver(let index):
-            let node = processes[client].view[index]
-            timeline.trace(.client, client: client, node: node, "has node \(node) vote again")
-        default: break
+        guard case .quarantined(let index, var quarantine) = report else { return }
+        if case .dataLoss(let cause) = quarantine.reason, client < options.jobClients {
+            quarantine.until = quarantine.since + options.quarantineTimes(of: client).length(after: cause, for: .job)
         }
+        timeline.trace(
+            .quarantine, client: client, node: processes[client].view[index], value: time(of: quarantine.until, client),
+            quarantine.reason.words)
     }
 }

@@ -11,6 +11,7 @@ extension Clients {
 
     mutating func step(_ worker: Int, _ number: UInt32, _ network: inout Network, _ timeline: inout Timeline) {
         guard number == workers[worker].step, !processes[workers[worker].client].isDown else { return }
+        if let load = options.load { return step(worker, of: load, &network, &timeline) }
         switch workers[worker].phase {
         case .thinking: beginRequest(worker, &network, &timeline)
         case .held where workers[worker].isJob: stepJob(worker, &network, &timeline)
@@ -141,11 +142,7 @@ extension Clients {
             return release(worker, &network, &timeline)
         }
         let left = workers[worker].holdUntil - timeline.now
-        guard left > 0, !workers[worker].isLost else {
-            // A correct holder does not release while a write is under way.
-            if workers[worker].writesPending > 0 { return plan(worker, in: Self.writeTime / 4, &timeline) }
-            return release(worker, &network, &timeline)
-        }
+        guard left > 0, !workers[worker].isLost else { return endWork(worker, &network, &timeline) }
         let writes = options.use(of: workers[worker].resource) == .plain
         let dice = writes ? workers[worker].random.below(100) : 60 + workers[worker].random.below(40)
         if dice < 60, options.lateWrites > 0, workers[worker].random.chance(perMille: options.lateWrites) {
@@ -157,6 +154,12 @@ extension Clients {
         }
         guard workers[worker].phase == .held else { return }
         plan(worker, in: min(left, 1 + workers[worker].random.below(options.hold / 4 + 1)), &timeline)
+    }
+
+    /// Releases the lock. A correct holder first waits for its writes.
+    mutating func endWork(_ worker: Int, _ network: inout Network, _ timeline: inout Timeline) {
+        guard workers[worker].writesPending.isEmpty else { return plan(worker, in: Self.writeTime / 4, &timeline) }
+        release(worker, &network, &timeline)
     }
 
     /// Checks the lease before the body begins. If it is over, the worker releases it and asks again.
@@ -202,11 +205,12 @@ extension Clients {
         feed(.release(lock), to: workers[worker].client, &network, &timeline)
     }
 
-    private mutating func think(_ worker: Int, beyond least: Int64 = 0, _ timeline: inout Timeline) {
+    mutating func think(_ worker: Int, beyond least: Int64 = 0, _ timeline: inout Timeline) {
         workers[worker].phase = .thinking
         workers[worker].lock = nil
         workers[worker].since = timeline.now
         guard !options.scripted else { return }
+        guard options.load == nil else { return awaitArrival(worker, &timeline) }
         plan(worker, in: least + 1 + workers[worker].random.below(max(options.think, 1)), &timeline)
     }
 }
@@ -227,7 +231,7 @@ extension Clients {
             workers[worker].validUntil = max(workers[worker].validUntil, validUntil)
             workers[worker].isInDoubt = false
             timeline.record(.extended(caller: worker, validUntil: validUntil))
-            tell(worker, "extended", &timeline)
+            tell(worker, "renewed", &timeline)
         case .notExtended(let lock, let refusal, let callers):
             timeline.mark(.extensionFailed)
             count(callers, &timeline)
@@ -238,10 +242,9 @@ extension Clients {
             }
             timeline.record(.notExtended(caller: worker, isByNodes: refusal.reason == .notExtended))
             recordPause(refusal.pause, client, &timeline)
-            tell(worker, "not extended: \(refusal.reason.words)" + Format.pause(refusal.pause), &timeline)
+            tell(worker, "not renewed: \(refusal.reason.words)" + Format.pause(refusal.pause), &timeline)
         case .atRisk(let lock, let risk):
             timeline.mark(.atRisk)
-            timeline.outcome.risks += 1
             recordPause(risk.pause, client, &timeline)
             if let worker = worker(of: lock, client) {
                 tell(worker, "at risk: \(risk.risk.words)" + Format.pause(risk.pause), &timeline)
@@ -250,10 +253,10 @@ extension Clients {
             guard let worker = worker(of: lock, client) else { return }
             doubt(worker, until: validUntil, &timeline)
             let end = Format.seconds(time(of: validUntil, client))
-            tell(worker, "in doubt, valid until \(end)", &timeline)
+            tell(worker, "validity shortened to \(end)", &timeline)
         case .recovered(let lock, _):
             timeline.mark(.recovered)
-            if let worker = worker(of: lock, client) { tell(worker, "at risk no longer", &timeline) }
+            if let worker = worker(of: lock, client) { tell(worker, "no longer at risk", &timeline) }
         case .lost(let lock, let loss): lost(lock, loss, client, &timeline)
         case .released(let lock):
             guard let worker = worker(of: lock, client),
@@ -285,7 +288,6 @@ extension Clients {
         }
         let resource = workers[worker].resource
         timeline.outcome.grants += 1
-        timeline.outcome.waits.append(timeline.now - workers[worker].since)
         timeline.outcome.grantsPerClient[client] += 1
         let votes = grant.tally.granted.count
         if votes == options.nodes / 2 + 1 { timeline.mark(.quorumExactly) }
@@ -294,7 +296,7 @@ extension Clients {
         workers[worker].phase = .held
         workers[worker].since = timeline.now
         workers[worker].validUntil = grant.validUntil
-        workers[worker].holdUntil = timeline.now + 1 + workers[worker].random.below(options.hold)
+        workers[worker].holdUntil = timeline.now + workers[worker].random.within(options.load?.work ?? 1...options.hold)
         if isHealed(at: timeline.now) { countHealed(resource, &timeline) }
         tell(worker, grant.fencingToken.map { "granted, token \($0)" } ?? "granted", &timeline)
         workers[worker].grant = grantCount
@@ -306,7 +308,7 @@ extension Clients {
                 caller: worker, resource: resource, attempt: workers[worker].attempt, validUntil: grant.validUntil,
                 fencingToken: grant.fencingToken, attempts: grant.attempts))
         workers[worker].job = workers[worker].isJob ? job(of: worker, at: timeline.now) : nil
-        if options.visitsFirst, options.use(of: resource) == .plain { visit(worker, &timeline) }
+        guard options.load == nil else { return plan(worker, in: 1, &timeline) }
         guard !options.scripted else { return }
         plan(worker, in: 1 + workers[worker].random.below(options.hold / 4 + 1), &timeline)
     }
@@ -337,7 +339,6 @@ extension Clients {
             let end = time(of: quarantine.until, client)
             timeline.record(.toldOfQuarantine(client: client, node: processes[client].view[index], until: end))
         }
-        timeline.outcome.refusals += 1
         switch refusal.reason {
         case .unavailable: timeline.mark(.unavailable)
         case .expired: timeline.mark(.expiredWhileAcquiring)
@@ -345,11 +346,14 @@ extension Clients {
         }
         if workers[worker].request?.maximumAttempts == refusal.attempts { timeline.mark(.attemptsSpent) }
         recordPause(refusal.pause, client, &timeline)
-        tell(worker, "refused: \(refusal.reason.words)" + Format.pause(refusal.pause), &timeline)
+        let isFailure = [.unavailable, .expired, .denied].contains(refusal.reason)
+        tell(
+            worker, "refused: \(refusal.reason.words)" + Format.pause(refusal.pause),
+            as: isFailure ? .failure : .answer, &timeline)
         timeline.record(
             .refused(
                 caller: worker, attempts: refusal.attempts,
-                wasOutvoted: refusal.reason == .heldByAnother || refusal.isSplit))
+                wasOutvoted: refusal.reason == .heldByAnother || refusal.isSplit, isFailure: isFailure))
         // A worker that asks again at once would keep all clients busy, itself included.
         think(worker, beyond: options.retryDelay + options.retryJitter, &timeline)
     }
@@ -365,6 +369,9 @@ extension Clients {
             return timeline.record(.strayAnswer(client: client, "told of the loss of a lock that it does not hold"))
         }
         timeline.outcome.losses += 1
+        if timeline.outcome.losses == 1 {
+            timeline.outcome.firstLoss = TraceRecord(.loss, at: timeline.now, client: client, text: loss.reason.words)
+        }
         if workers[worker].request?.autoRenew == true, loss.reason != .shutDown {
             timeline.outcome.extendingLosses += 1
         }
@@ -379,7 +386,7 @@ extension Clients {
         case .shutDown: timeline.mark(.shutdown)
         }
         recordPause(loss.pause, client, &timeline)
-        tell(worker, "lost: \(loss.reason.words)" + Format.pause(loss.pause), &timeline)
+        tell(worker, loss.reason.words + Format.pause(loss.pause), as: .loss, &timeline)
         workers[worker].isLost = true
         timeline.record(
             .lost(caller: worker, byMaximumHold: loss.reason == .maximumHold, validUntil: loss.validUntil))
@@ -443,10 +450,13 @@ extension Clients {
     }
 
     /// Adds an answer to the trace.
-    private func tell(_ worker: Int, _ text: @autoclosure () -> String, _ timeline: inout Timeline) {
+    private func tell(
+        _ worker: Int, _ text: @autoclosure () -> String, as kind: TraceRecord.Kind = .answer,
+        _ timeline: inout Timeline
+    ) {
         guard timeline.isTracing else { return }
         timeline.trace(
-            .answer, client: workers[worker].client, worker: worker, resource: workers[worker].resource,
+            kind, client: workers[worker].client, worker: worker, resource: workers[worker].resource,
             attempt: attempt(of: worker), text())
     }
 }

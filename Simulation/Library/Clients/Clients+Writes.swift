@@ -8,10 +8,6 @@ struct PendingWrite: Sendable {
     let fencingToken: Int64?
     let checkedAt: Int64
     let sendAt: Int64
-    /// The network delays the write, and its holder does not wait for it.
-    var isHeldUp = false
-    /// The holder only reads, and shows its token.
-    var isVisit = false
 }
 
 // The writes of the holders of locks.
@@ -35,7 +31,7 @@ extension Clients {
         guard !workers[worker].isLost, !workers[worker].isInDoubt, left.count > capacity else {
             return timeline.mark(.writeRefusedByCheck)
         }
-        workers[worker].writesPending += 1
+        workers[worker].writesPending.append(writes.count)
         let sendAt = timeline.now + delay
         writes.append(write(of: worker, checkedAt: timeline.now, sendAt: sendAt))
         timeline.add(.write, writes.count - 1, at: sendAt)
@@ -44,24 +40,15 @@ extension Clients {
     /// Sends a write from the process.
     mutating func sendWrite(_ index: Int, _ timeline: inout Timeline) {
         let write = writes[index]
+        // The process that planned the write may have died since.
+        guard workers[write.worker].writesPending.contains(index) else { return }
         timeline.record(.writeSent(grant: write.grant, plannedAt: write.sendAt, isHeldUp: false))
         addArrival(of: index, within: Self.writeTime, &timeline)
     }
 
-    /// Sends a read of the holder to the resource before it works. The resource thus learns that the holder has the
-    /// lock now.
-    mutating func visit(_ worker: Int, _ timeline: inout Timeline) {
-        workers[worker].writesPending += 1
-        var visit = write(of: worker, checkedAt: timeline.now, sendAt: timeline.now)
-        visit.isVisit = true
-        writes.append(visit)
-        addArrival(of: writes.count - 1, within: Self.writeTime, &timeline)
-    }
-
     /// Sends a write that the network delays for longer than any lease. Fencing tokens exist for such writes.
     mutating func writeAndForget(_ worker: Int, _ timeline: inout Timeline) {
-        var write = write(of: worker, checkedAt: timeline.now, sendAt: timeline.now)
-        write.isHeldUp = true
+        let write = write(of: worker, checkedAt: timeline.now, sendAt: timeline.now)
         writes.append(write)
         timeline.record(.writeSent(grant: write.grant, plannedAt: timeline.now, isHeldUp: true))
         addArrival(of: writes.count - 1, within: 2 * options.ttl, &timeline)
@@ -75,7 +62,7 @@ extension Clients {
     /// Returns the write that reaches the resource now.
     mutating func writeArrives(_ index: Int) -> PendingWrite {
         let write = writes[index]
-        if !write.isHeldUp { workers[write.worker].writesPending -= 1 }
+        workers[write.worker].writesPending.removeAll { $0 == index }
         return write
     }
 }

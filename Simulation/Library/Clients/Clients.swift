@@ -5,6 +5,7 @@ internal import RedlockNodeModel
 ///
 /// - This file: what the processes consist of, and what their tasks do when it is their time.
 /// - `Clients+Workers.swift`: what workers ask for, and what they do with the answers.
+/// - `Clients+Load.swift`: the same for the workload that a user has described.
 /// - `Clients+Writes.swift`: what the holders of locks write.
 /// - `Clients+Shell.swift`: gives inputs to an engine, carries out its directives, and keeps its timer.
 /// - `Clients+Connections.swift`: connections to nodes, and what arrives over them.
@@ -17,6 +18,8 @@ struct Clients {
     let schedule: Schedule
     let options: SimulationOptions
     let mutant: Mutant?
+    /// All requests of each worker, if there is a ``Load``.
+    let arrivals: [Arrivals]?
     private let isTracing: Bool
 
     /// Assigns commands to attempts.
@@ -38,6 +41,7 @@ struct Clients {
         self.mutant = mutant
         options = schedule.options
         isTracing = tracing
+        arrivals = options.load?.arrivals(in: schedule)
         attempts = AttemptNumbers(clients: options.clients, resources: options.resources)
         healedGrants = Array(repeating: 0, count: options.resources)
         for index in 0..<options.clients { processes.append(process(index)) }

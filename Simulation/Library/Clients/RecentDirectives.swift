@@ -17,7 +17,7 @@ struct RecentDirectives: Sendable {
 
     var words: [String] {
         (directives[oldest...] + directives[..<oldest]).map {
-            "\(Format.seconds($0.time)) client \($0.client): \($0.directive.words)"
+            "\(Format.seconds($0.time)) \(client: $0.client): \($0.directive.words)"
         }
     }
 }
@@ -25,18 +25,18 @@ struct RecentDirectives: Sendable {
 extension Directive {
     /// A short description for people.
     var words: String {
-        func list(_ nodes: NodeSet) -> String { nodes.map { String($0) }.joined(separator: " ") }
+        func list(_ nodes: NodeSet) -> String { nodes.map { String($0 + 1) }.joined(separator: " ") }
         return switch self {
-        case .connect(let node, _): "connect node \(node)"
-        case .disconnect(let node, _, _): "disconnect node \(node)"
+        case .connect(let node, _): "connect \(node: node)"
+        case .disconnect(let node, _, _): "disconnect \(node: node)"
         case .broadcast(let command, let targets, _, _): "\(command.words) to \(list(targets))"
-        case .send(let command, let node): "\(command.words) to \(node)"
-        case .listen(let node, _): "listen to node \(node)"
-        case .stopListening(let node, _): "stop listening to node \(node)"
-        case .beginConfirmation(let node, _): "confirm node \(node)"
-        case .endConfirmation(let node): "stop confirming node \(node)"
-        case .subscribe(_, let node): "subscribe at node \(node)"
-        case .unsubscribe(_, let node): "unsubscribe at node \(node)"
+        case .send(let command, let node): "\(command.words) to \(node: node)"
+        case .listen(let node, _): "listen to \(node: node)"
+        case .stopListening(let node, _): "stop listening to \(node: node)"
+        case .beginConfirmation(let node, _): "confirm \(node: node)"
+        case .endConfirmation(let node): "stop confirming \(node: node)"
+        case .subscribe(_, let node): "subscribe at \(node: node)"
+        case .unsubscribe(_, let node): "unsubscribe at \(node: node)"
         case .endParts(let votes): "\(votes.count) votes are over"
         case .answer(let answer): "answer: \(answer.name)"
         case .awaitVotes: "await the votes"

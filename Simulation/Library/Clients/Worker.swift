@@ -14,6 +14,8 @@ struct Worker: Sendable {
     let client: Int
     /// The random numbers for its work.
     var random: Randomness
+    /// Its coming requests, if it follows a ``Load``.
+    var arrivals: Arrivals?
     var phase = Phase.thinking
     var resource = 0
     var lock: LockID?
@@ -42,7 +44,8 @@ struct Worker: Sendable {
     /// When its current phase began.
     var since: Int64 = 0
     var releaseAsked: Int64 = 0
-    var writesPending = 0
+    /// The writes that it waits for, by their index.
+    var writesPending: [Int] = []
     /// Whether its request is for a job, and that job once it has the lock.
     var isJob = false
     var job: SimulatedJob?

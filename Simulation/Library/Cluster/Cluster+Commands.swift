@@ -130,10 +130,16 @@ extension Cluster {
         }
     }
 
+    func traceKeys(_ node: Int, _ timeline: inout Timeline) {
+        for resource in 0..<options.resources where nodes[node].stored.keys[resource] != nil {
+            traceKey(node, resource, &timeline)
+        }
+    }
+
     /// Adds the key that a node has for a resource to the trace.
     func traceKey(_ node: Int, _ resource: Int, _ timeline: inout Timeline) {
         guard timeline.isTracing else { return }
-        let entry = nodes[node].live(resource, at: timeline.now)
+        let entry = nodes[node].power == .up ? nodes[node].live(resource, at: timeline.now) : nil
         let until = entry.map { nodes[node].clock.time(of: ($0.expiresAt + 1) * 1_000_000) }
         timeline.trace(.key, node: node, resource: resource, attempt: entry?.attempt ?? -1, value: until ?? -1)
     }
@@ -161,7 +167,7 @@ extension Answer {
     var words: String {
         switch self {
         case .granted: "granted"
-        case .tooLow(let highest): "granted, but it has the number \(highest)"
+        case .tooLow(let highest): "granted, but its fencing counter is \(highest)"
         case .refused(.waiter, _, _, let ahead): "refused, behind \(ahead) in the queue"
         case .refused(_, let remaining, _, _):
             "refused" + (remaining.map { " for \($0.millisecondsRoundedUp) ms" } ?? "")
@@ -179,14 +185,14 @@ extension Command {
     var words: String {
         switch verb {
         case .acquire(let milliseconds, .plain): "SET NX PX \(milliseconds)"
-        case .acquire(let milliseconds, .numbered(let number)): "SET NX PX \(milliseconds), number \(number)"
+        case .acquire(let milliseconds, .numbered(let number)): "SET NX PX \(milliseconds), fencing token \(number)"
         case .acquire(let milliseconds, .contended): "contend \(milliseconds)"
-        case .raise(let number): "raise the number to \(number)"
+        case .raise(let number): "raise the fencing counter to \(number)"
         case .extend(let milliseconds): "extend \(milliseconds)"
         case .repair(let milliseconds): "repair \(milliseconds)"
         case .release(.nothing): "release"
         case .release(.lock(let milliseconds)): "release, and keep for \(milliseconds)"
-        case nil: operation == .requestHandOver ? "request a hand-over" : "a question, or the record"
+        case nil: operation == .requestHandOver ? "request a hand-over" : "read or write a record"
         }
     }
 }

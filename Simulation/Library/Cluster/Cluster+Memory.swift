@@ -50,7 +50,7 @@ extension SimulatedNode {
 
     func evictable(_ policy: Fault.EvictionPolicy) -> [Victim] {
         guard policy != .noEviction else { return [] }
-        var victims: [Victim] = keys.indices.filter { keys[$0] != nil }.map { .key($0) }
+        var victims: [Victim] = keys.indices.filter { key($0) != nil }.map { .key($0) }
         guard policy.evictsNumbers else { return victims }
         victims += numbers.indices.filter { numbers[$0] > 0 }.map { .number($0) }
         if stored.lowWaterMark > 0 { victims.append(.lowWaterMark) }
@@ -59,7 +59,7 @@ extension SimulatedNode {
 
     func expiry(of victim: Victim) -> Int64 {
         guard case .key(let resource) = victim else { return .max }
-        return keys[resource]?.expiresAt ?? .max
+        return key(resource)?.expiresAt ?? .max
     }
 
     mutating func evict(_ victim: Victim, at time: Int64) {

@@ -17,6 +17,21 @@ extension Cluster {
         // A log that was not completely written does not count. The node has the persistence from before.
         nodes[node].persistenceAtStop = nodes[node].logReadyAt > timeline.now ? .none : nodes[node].persistence
         timeline.trace(.node, node: node, power == .down ? "killed" : "without power")
+        traceKeys(node, &timeline)
+    }
+
+    /// Ends the process, and puts on its disk what this fault leaves: all data, none, or that of a replica.
+    mutating func stop(_ node: Int, for fault: Fault, _ network: inout Network, _ timeline: inout Timeline) {
+        if nodes[node].power == .up { nodes[node].savedAt = timeline.now }
+        stop(node, .down, &network, &timeline)
+        switch fault.kind {
+        case .nodeSlowFailover: replace(node, lag: fault.amount, &timeline)
+        case .nodeWipe:
+            timeline.record(.nodeForgot(node, asOf: timeline.now))
+            loseKeys(node, isSeen: true, &timeline) { node, time in node.change(at: time) { $0.forgetAll() } }
+        default: return
+        }
+        nodes[node].savedAt = timeline.now
     }
 
     /// Starts the process again, with what is on its disk.
@@ -47,6 +62,7 @@ extension Cluster {
         recordServing(node, &timeline)
         if nodes[node].keys.contains(where: { $0 != nil }) { timeline.mark(.nodeRestartedWithKeys) }
         timeline.trace(.node, node: node, "up")
+        traceKeys(node, &timeline)
         network.deliverWaiting(toNode: node, &timeline)
     }
 
@@ -149,19 +165,19 @@ extension Cluster {
         change(&nodes[node], timeline.now)
         if nodes[node].stored.values != values { timeline.record(.valuesLost) }
         for resource in before.indices {
-            let after = nodes[node].keys[resource]
+            let after = nodes[node].key(resource)
             if before[resource]?.attempt != after?.attempt || before[resource]?.expiresAt != after?.expiresAt {
                 recordChange(node, resource, isSeen ? .restart : .unseen, &timeline)
+                traceKey(node, resource, &timeline)
             }
             if nodes[node].stored.highest(resource) < numbers[resource] {
                 timeline.record(.numberLost(node: node, resource: resource, numbers[resource]))
             }
-            traceKey(node, resource, &timeline)
         }
     }
 
     mutating func recordChange(_ node: Int, _ resource: Int, _ cause: HistoryRecord.Cause, _ timeline: inout Timeline) {
-        timeline.record(.key(node: node, resource: resource, nodes[node].keys[resource].map { $0.record }, cause))
+        timeline.record(.key(node: node, resource: resource, nodes[node].key(resource).map { $0.record }, cause))
     }
 
     /// Corrects the numbers that `fault` wrote, as far as that loses no token.
@@ -179,20 +195,20 @@ extension Cluster {
         if amount < 0, nodes[node].power == .up, nodes[node].pauses == 0 {
             let before = nodes[node].keys
             nodes[node].sweepExpired(at: timeline.now)
-            for resource in before.indices where before[resource] != nil && nodes[node].keys[resource] == nil {
+            for resource in before.indices where before[resource] != nil && nodes[node].key(resource) == nil {
                 recordChange(node, resource, .expired, &timeline)
             }
         }
         nodes[node].clock.jump(by: amount, at: timeline.now)
         timeline.record(.nodeClock(node, nodes[node].clock, step: amount))
-        for resource in nodes[node].keys.indices { traceKey(node, resource, &timeline) }
+        traceKeys(node, &timeline)
         timeline.trace(.node, node: node, "clock set by \(Format.length(amount))")
     }
 
     mutating func setRate(_ node: Int, _ rate: Int64, _ timeline: inout Timeline) {
         nodes[node].clock.setRate(rate, at: timeline.now)
         timeline.record(.nodeClock(node, nodes[node].clock, step: 0))
-        for resource in nodes[node].keys.indices { traceKey(node, resource, &timeline) }
+        traceKeys(node, &timeline)
         timeline.trace(.node, node: node, "clock off by \(Format.decimal(rate, per: 1_000)) ppm")
     }
 }

@@ -25,7 +25,8 @@ struct Cluster: Sendable {
         let keepsJournal =
             options.persistence != .aofAlways
             || schedule.faults.contains {
-                [.nodeFailover, .nodeSettings, .nodeReplica, .nodeRestore, .nodeDeposed].contains($0.kind)
+                [.nodeFailover, .nodeSlowFailover, .nodeSettings, .nodeReplica, .nodeRestore, .nodeDeposed].contains(
+                    $0.kind)
             }
         for index in 0..<options.nodes {
             var random = Randomness(seed: schedule.seed, .clock, index)
@@ -178,11 +179,10 @@ extension Cluster {
     private func subscribe(
         _ index: Int, to resource: Int, _ isWanted: Bool, _ network: inout Network, _ timeline: inout Timeline
     ) {
-        let bit = UInt32(1) << UInt32(resource)
         if isWanted {
-            network.connections[index].subscriptions |= bit
+            network.connections[index].subscriptions.insert(resource)
         } else {
-            network.connections[index].subscriptions &= ~bit
+            network.connections[index].subscriptions.remove(resource)
         }
         guard !network.connections[index].isClosedByClient else { return }
         network.send(

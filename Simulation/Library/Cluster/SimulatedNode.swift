@@ -44,6 +44,8 @@ package struct SimulatedNode: Sendable {
     var fsyncTime: Int64 = 0
     var busyUntil: Int64 = 0
     var stoppedAt: Int64 = 0
+    /// When all its data was last put on the disk, whatever its persistence.
+    var savedAt = -Clock.never
     /// How many faults keep it down now.
     var stops = 0
     /// The memory faults in force, of which the last one applies.
@@ -68,9 +70,18 @@ package struct SimulatedNode: Sendable {
         sharedHoldersLockedUntil = Array(repeating: 0, count: resources)
     }
 
-    /// The key of a resource. Keys are single letters, starting with `a`.
-    package static func key(of resource: Int) -> [UInt8] { [UInt8(ascii: "a") + UInt8(resource)] }
-    package static func resource(of key: [UInt8]) -> Int { Int(key[0] - UInt8(ascii: "a")) }
+    /// The key of a resource. Keys count in letters: a to z, and then ba.
+    package static func key(of resource: Int) -> [UInt8] {
+        let last = UInt8(ascii: "a") + UInt8(resource % 26)
+        return resource < 26 ? [last] : key(of: resource / 26) + [last]
+    }
+
+    /// The key of a job's record begins with that of its lock.
+    package static func resource(of key: [UInt8]) -> Int {
+        key.prefix(while: (UInt8(ascii: "a")...UInt8(ascii: "z")).contains).reduce(0) {
+            $0 * 26 + Int($1 - UInt8(ascii: "a"))
+        }
+    }
     /// The resources of a command for several. The first stands for all in records of the command.
     package static func resources(of command: Command) -> [Int] { command.names.map { resource(of: $0) } }
     static func resource(of command: Command) -> Int {
@@ -155,7 +166,8 @@ extension SimulatedNode {
     }
 
     func memory(losingPower: Bool, snapshotPeriod: Int64) -> Memory {
-        func asOf(every period: Int64) -> Memory { .asOf(stoppedAt / period * period) }
+        func asOf(every period: Int64) -> Memory { .asOf(max(stoppedAt / period * period, savedAt)) }
+        guard savedAt < stoppedAt else { return .whole }
         switch (persistence, persistenceAtStop) {
         case (.none, _): return .nothing
         case (.snapshot, _): return asOf(every: snapshotPeriod)

@@ -1,78 +1,149 @@
-/// A question about the lock. To answer it, many runs are run at each of several points.
+import RedlockCommandSupport
+
+/// A description that is run with many seeds, for each combination of the values on up to two axes.
+///
+/// Each combination is a *cell*, and an ordinary ``RunDescription``. So `redlock-sim run` repeats any run of an experiment.
 package struct Experiment: Sendable {
-    /// A point on the horizontal axis, for example the size of a fault or a number of nodes.
-    package struct Point: Sendable {
-        package let label: String
-        let amount: Int64
-
-        init(_ label: String, _ amount: Int64) {
-            self.label = label
-            self.amount = amount
-        }
-    }
-
-    /// A way to configure the lock, compared with the others at the same points.
-    package struct Series: Sendable {
+    /// `NAME=VALUE,...`. The name is a setting, or a part of a fault such as `failover.for`.
+    package struct Axis: Sendable {
         package let name: String
-        let apply: @Sendable (inout SimulationOptions) -> Void
+        let values: [String]
 
-        init(_ name: String, _ apply: @escaping @Sendable (inout SimulationOptions) -> Void = { _ in }) {
-            self.name = name
-            self.apply = apply
+        package init(_ text: String) throws {
+            name = String(text.prefix { $0 != "=" })
+            values = text.dropFirst(name.count + 1).split(whereSeparator: ", ".contains).map { String($0) }
+            guard (1...Experiment.valueLimit).contains(values.count) else {
+                throw UsageError(
+                    "--vary is '\(text)'; it must be a name and 1 to \(Experiment.valueLimit) values, as in nodes=1,3,5"
+                )
+            }
         }
     }
 
-    package enum Measure: Sendable {
-        /// The share of runs in which two clients believed in their leases, and the share in which the resource was
-        /// damaged.
-        case safety
-        /// The share of requests that were granted, and the time until a grant.
-        case service
-        /// The number of grants.
-        case goodput
-        /// The share of runs in which two clients believed in their leases, and the share of the time in which none did.
-        case holders
-        /// The share of runs in which two clients believed in their leases, and the share in which a holder lost its lock.
-        case retention
+    struct Cell: Sendable {
+        /// One for each axis.
+        var values: [String] = []
+        var description: RunDescription
     }
 
-    package let name: String
-    package let question: String
-    /// A description of the runs.
-    package let setting: String
-    package let axis: String
-    package let points: [Point]
-    package let series: [Series]
-    package let measure: Measure
-    /// Configures the run for an amount.
-    var simulation: @Sendable (inout SimulationOptions, Int64) -> Void = { _, _ in }
-    /// Adds the faults for an amount.
-    let faults: @Sendable (inout Schedule, Int64, inout Randomness) -> Void
-
-    package static func named(_ name: String) -> Experiment? { all.first { $0.name == name } }
-
-    /// Makes a schedule. For the same seed, the faults are the same in every series, and as far as possible at every
-    /// point, so that only the examined parameter differs.
-    package func schedule(_ seed: UInt64, point: Int, series index: Int) -> Schedule {
-        var schedule = Schedule(seed: seed)
-        schedule.options = SimulationOptions(hardLife: ())
-        let amount = points[point].amount
-        simulation(&schedule.options, amount)
-        series[index].apply(&schedule.options)
-        var random = Randomness(seed: seed, .experiment)
-        faults(&schedule, amount, &random)
-        schedule.faults.sort { $0.at < $1.at }
-        // There is no healing, and progress is not checked, because the measure is whether clients get the lock.
-        // After the last pause, a client gets one more second in which it can do harm.
-        let rest = SimulationOptions.milliseconds(measure == .safety ? 1_000 : 0)
-        schedule.endAt = max(Schedule.life, schedule.lastFaultEnd) + rest
-        schedule.healAt = schedule.endAt
-        return schedule
+    /// What an experiment keeps of one run, by the names of the columns.
+    package struct Sample: Sendable {
+        let number: Int
+        let symptoms: Set<String>
+        let metrics: [String: Double]
     }
 
-    package func run(_ seed: UInt64, point: Int, series: Int, into cell: inout ExperimentCell) {
-        let schedule = schedule(seed, point: point, series: series)
-        var simulation = Simulation(schedule, stopsAtViolation: false)
-        cell.add(schedule, simulation.run())
+    /// The most values on an axis.
+    static let valueLimit = 50
+    /// The most runs that are spent on shrinking one example.
+    private static let shrinkLimit = 40
+
+    let base: RunDescription
+    let axes: [Axis]
+    /// The last axis changes fastest.
+    let cells: [Cell]
+    let seeds: Int
+    let firstSeed: UInt64
+    /// All settings of the first cell, so that the reader knows the defaults.
+    package let setup: [String]
+
+    /// Throws if any cell cannot be run.
+    package init(_ description: RunDescription, axes: [Axis], seeds: Int) throws {
+        // `for` and `kill.for` name the same.
+        let areDistinct = axes.allSatisfy { axis in axes.count { ".\($0.name)".hasSuffix(".\(axis.name)") } == 1 }
+        guard axes.count <= 2, areDistinct else {
+            throw UsageError("--vary can be given at most twice, for different things")
+        }
+        try description.refuse(axes.map(\.name), because: "--vary sets it")
+        base = description
+        self.axes = axes
+        self.seeds = seeds
+        firstSeed = try description.seed()
+        let cells = try axes.reduce([Cell(description: description)]) { cells, axis in
+            try cells.flatMap { cell in
+                try axis.values.map {
+                    Cell(
+                        values: cell.values + [$0],
+                        description: try axis.set($0, in: cell.description, base: description))
+                }
+            }
+        }
+        // Cells can be compared only if their runs are equally long.
+        let longest = try cells.map { try $0.description.duration() }.reduce(0, max)
+        self.cells = try cells.map { cell in
+            var cell = cell
+            cell.description.settings.merge(["duration": Format.argument(longest)]) { given, _ in given }
+            try cell.description.refuse(["profile"], because: "use `redlock-sim sweep` for profiles")
+            _ = try cell.description.schedule()
+            return cell
+        }
+        setup = try ["The first row:"] + Explanation.setup(of: self.cells[0].description.schedule()).map { "  " + $0 }
+    }
+
+    package var runs: Int { cells.count * seeds }
+
+    func description(ofRun number: Int) -> RunDescription {
+        cells[number / seeds].description.setting("seed", to: String(firstSeed + UInt64(number % seeds)))
+    }
+
+    /// Performs one of the ``runs``. Their order does not matter.
+    package func run(_ number: Int) throws -> Sample {
+        let schedule = try description(ofRun: number).schedule()
+        let outcome = schedule.simulate()
+        let metrics = Metric.all.map { metric in
+            (metric.column, schedule.options.load.flatMap { metric.value(outcome, $0) })
+        }
+        return Sample(
+            number: number, symptoms: Set(Symptom.all.filter { $0.isShown(outcome) }.map(\.column)),
+            metrics: Dictionary(uniqueKeysWithValues: metrics).compactMapValues { $0 })
+    }
+
+    /// A run without the faults and the time that it does not need to show a symptom.
+    func shrunkRun(_ number: Int, showing symptom: Symptom) throws -> RunDescription {
+        var description = try description(ofRun: number).withFixedFaults()
+        var runsLeft = Self.shrinkLimit
+        func showsSymptom(_ candidate: RunDescription) -> Bool {
+            runsLeft -= 1
+            // A run that ends before its last fault has no schedule.
+            return runsLeft >= 0 && (try? symptom.isShown(candidate.schedule().simulate())) == true
+        }
+        // Late faults go first, so that the run can end early.
+        let needed = Array(description.faults.reversed()).shrunk { faults in
+            var candidate = description
+            candidate.faults = faults.reversed()
+            return showsSymptom(candidate)
+        }
+        description.faults = needed.reversed()
+        let shorter = description.setting("duration", to: nil)
+        let isShorter = try (try? shorter.duration()) ?? .max < description.duration()
+        return isShorter && showsSymptom(shorter) ? shorter : description
+    }
+
+    /// Whether the runs with this value would be the same if the setting were not given.
+    func isDefault(_ value: String, onAxis index: Int) -> Bool {
+        let name = axes[index].name
+        return cells.filter { $0.values[index] == value }.map(\.description).allSatisfy {
+            $0.settings[name] != nil && (try? $0.schedule()) == (try? $0.setting(name, to: nil).schedule())
+        }
+    }
+}
+
+extension Experiment.Axis {
+    /// - Parameter base: The description before any axis has changed a verb.
+    fileprivate func set(_ value: String, in description: RunDescription, base: RunDescription) throws -> RunDescription
+    {
+        guard name != "seed" else { throw UsageError("--vary cannot take the seed; use --seeds N") }
+        guard !RunSetting.names.contains(name) else { return description.setting(name, to: value) }
+        let key = name.split(separator: ".").suffix(1).joined()
+        let indices = base.faults.indices.filter { [key, "\(base.faults[$0].verb).\(key)"].contains(name) }
+        let keys = Set(FaultSyntax.all.flatMap(\.parameters.keys) + FaultDescription.timings + ["fault"])
+        guard keys.contains(key), Set(indices.map { base.faults[$0].verb }).count == 1 else {
+            throw UsageError(
+                "cannot vary '\(name)'. Name a setting such as ttl, or a fault of this run and one of its parts, as in "
+                    + "failover.for; the parts are \(keys.sorted().alternatives)")
+        }
+        var description = description
+        for index in indices { description.faults[index].set(key, to: value) }
+        return description
     }
 }

@@ -1,67 +1,102 @@
-package import RedlockJSON
+import RedlockCommandSupport
 
-/// The results of an experiment, with a row for each point and a column for each series.
+/// The samples of an experiment, as a table for a terminal and as CSV.
 package struct ExperimentResult: Sendable {
-    package let experiment: Experiment
-    package let seeds: Int
-    package let first: UInt64
-    package private(set) var cells: [[ExperimentCell]]
+    /// The runs of one cell, in the order of their seeds.
+    package struct Row: Sendable {
+        let values: [String]
+        let samples: [Experiment.Sample]
 
-    package init(_ experiment: Experiment, seeds: Int, first: UInt64 = 0) {
+        func count(_ symptom: Symptom) -> Int { samples.count { $0.symptoms.contains(symptom.column) } }
+
+        func mean(_ metric: Metric) -> Estimate? {
+            Estimate(meanOf: samples.compactMap { $0.metrics[metric.column] }, atMost: metric.limit)
+        }
+
+        func maximum(_ metric: Metric) -> Double? { samples.compactMap { $0.metrics[metric.column] }.max() }
+
+        /// The first run with the worst symptom; nil if nothing went wrong.
+        var example: (run: Int, symptom: Symptom)? {
+            Symptom.all.lazy.compactMap { symptom in
+                samples.first { $0.symptoms.contains(symptom.column) }.map { ($0.number, symptom) }
+            }.first
+        }
+    }
+
+    let experiment: Experiment
+    package let rows: [Row]
+
+    static let symptoms: [Symptom] = [.overlap, .lostLock, .staleWrite, .failedRequest, .unfinishedOutage, .bug]
+
+    package init(_ experiment: Experiment, samples: [Experiment.Sample]) {
         self.experiment = experiment
-        self.seeds = seeds
-        self.first = first
-        cells = experiment.points.map { _ in experiment.series.map { _ in ExperimentCell() } }
-    }
-
-    /// The number of runs.
-    package var runs: Int { experiment.points.count * experiment.series.count * seeds }
-
-    /// Performs the run with this number. The order of runs does not matter.
-    package mutating func run(_ number: Int) {
-        let (index, seed) = number.quotientAndRemainder(dividingBy: seeds)
-        let (point, series) = index.quotientAndRemainder(dividingBy: experiment.series.count)
-        experiment.run(first + UInt64(seed), point: point, series: series, into: &cells[point][series])
-    }
-
-    package mutating func add(_ other: ExperimentResult) {
-        for point in cells.indices {
-            for series in cells[point].indices { cells[point][series].add(other.cells[point][series]) }
+        let sorted = samples.sorted { $0.number < $1.number }
+        rows = experiment.cells.enumerated().map { index, cell in
+            Row(
+                values: cell.values, samples: Array(sorted.dropFirst(index * experiment.seeds).prefix(experiment.seeds))
+            )
         }
     }
 
-    /// Runs that broke a promise without a broken assumption, and their places.
-    package var violated: [(cell: String, failure: Tally.Failure)] {
-        var all: [(cell: String, failure: Tally.Failure)] = []
-        for (point, row) in zip(experiment.points, cells) {
-            for (series, cell) in zip(experiment.series, row) {
-                all += cell.violated.sorted { $0.schedule.seed < $1.schedule.seed }
-                    .map { ("\(experiment.name), \(point.label), \(series.name)", $0) }
+    package var hasBug: Bool { rows.contains { $0.count(.bug) > 0 } }
+
+    func isMeasured(_ metric: Metric) -> Bool { rows.contains { $0.mean(metric) != nil } }
+
+    /// The main columns: a header, and a row for each cell.
+    var table: [[String]] {
+        let symptoms = Self.symptoms.prefix(3)
+        let metrics =
+            isMeasured(.granted) ? [Metric.granted, .latency(percentile: 99), .outage] : [.heldTime, .outage]
+        func text(_ value: Double?, unit: String) -> String {
+            value.map { "\(Format.number(($0 * 100).rounded() / 100)) \(unit)" } ?? "-"
+        }
+        let header = experiment.axes.map(\.name) + symptoms.map(\.title) + metrics.map(\.title)
+        let body = rows.map { row in
+            let counts = symptoms.map { "\(row.count($0)) of \(row.samples.count)" }
+            let means = metrics.map { text(row.mean($0)?.value, unit: $0.unit) }
+            let bound = row.count(.unfinishedOutage) > 0 ? ">= " : ""
+            return row.values + counts + means + [bound + text(row.maximum(.outage), unit: "s")]
+        }
+        return [header + ["in the worst run"]] + body
+    }
+
+    /// What the table shows, and whose fault it is.
+    var caption: String {
+        let lengths = Set(experiment.cells.compactMap { try? $0.description.duration() }).sorted().map(Format.length)
+        func any(_ symptom: Symptom) -> Bool { rows.contains { $0.count(symptom) > 0 } }
+        let remarks = [
+            (any(.unfinishedOutage), " With >=, some runs ended before their outage did; see --duration."),
+            (hasBug, " Some runs broke the guarantee although its assumptions held: that is a bug."),
+            (
+                !hasBug && (any(.overlap) || any(.staleWrite)),
+                " The second holders and stale writes were outside the guarantee, not bugs."
+            ),
+        ]
+        return "\(Format.count(experiment.seeds, "run")) of \(lengths.alternatives) for each row. "
+            + "Counts are runs; the other figures are means over the runs." + remarks.filter(\.0).map(\.1).joined()
+    }
+
+    package var lines: [String] {
+        let examples = rows.compactMap(\.example)
+        let worst = Symptom.all.flatMap { symptom in examples.filter { $0.symptom.column == symptom.column } }.prefix(1)
+        return Columns.aligned(table, left: experiment.axes.count) + [""] + Page.wrapped(caption)
+            + worst.map { "A run with \($0.symptom.title):\n  \(experiment.description(ofRun: $0.run).command())" }
+    }
+
+    /// Each metric has four columns: its mean, the ends of its confidence interval, and its maximum. No value needs quotes.
+    var csv: String {
+        let header =
+            experiment.axes.map(\.name) + ["runs"] + Self.symptoms.map(\.column)
+            + Metric.all.flatMap { [$0.column, "\($0.column)_low", "\($0.column)_high", "\($0.column)_max"] }
+        let lines = rows.map { row in
+            let counts = [row.samples.count] + Self.symptoms.map(row.count)
+            let means = Metric.all.flatMap { metric in
+                let mean = row.mean(metric)
+                return [mean?.value, mean?.interval.lowerBound, mean?.interval.upperBound, row.maximum(metric)]
+                    .map { $0.map(Format.number) ?? "" }
             }
+            return row.values + counts.map { String($0) } + means
         }
-        return all
-    }
-
-    package var json: JSON {
-        .record([
-            "name": .string(experiment.name), "question": .string(experiment.question),
-            "setting": .string(experiment.setting), "axis": .string(experiment.axis),
-            "runs_per_cell": JSON(seeds), "first_seed": .number(Int64(first)),
-            "cells": .array(
-                experiment.points.indices.flatMap { point in
-                    experiment.series.indices.map { series in json(point, series) }
-                }),
-        ])
-    }
-
-    private func json(_ point: Int, _ series: Int) -> JSON {
-        let cell = cells[point][series]
-        return .record([
-            "point": .string(experiment.points[point].label), "series": .string(experiment.series[series].name),
-            "overlapped": JSON(cell.overlap.count), "damaged": JSON(cell.damage.count),
-            "violated": JSON(cell.violated.count), "answers": JSON(cell.granted.total), "grants": JSON(cell.grants),
-            "wait_median_us": cell.wait(0.5).map { .number($0.nanoseconds / 1_000) },
-            "wait_p99_us": cell.wait(0.99).map { .number($0.nanoseconds / 1_000) },
-        ])
+        return ([header] + lines).map { $0.joined(separator: ",") + "\n" }.joined()
     }
 }

@@ -1,38 +1,26 @@
 /// Lines with error bars over a few points, as one SVG file. It is readable on white and on black, and without
 /// distinguishing colours. The same values give the same bytes.
 struct Plot {
-    /// A value and its interval.
-    struct Value {
-        let value: Double
-        let interval: ClosedRange<Double>
-
-        init(_ value: Double, _ interval: ClosedRange<Double>) {
-            self.value = value
-            self.interval = interval
-        }
+    struct Axis {
+        var name = ""
+        var labels = [""]
+        /// The labels that are marked as the default.
+        var defaults: [String] = []
     }
 
-    /// A line, with a value for each point of the axis; nil if there is none.
-    struct Line {
-        let name: String
-        let values: [Value?]
-    }
+    let title: String
+    /// The highest possible value.
+    let limit: Double
+    let horizontal: Axis
+    /// Each label is a line.
+    let series: Axis
+    /// For each point and each line; the line changes fastest.
+    let values: [Estimate?]
 
-    struct Panel {
-        let title: String
-        let unit: String
-        /// The end of the scale; nil to compute it from the values.
-        var top: Double?
-        let lines: [Line]
-    }
-
-    let axis: String
-    let labels: [String]
-    let panels: [Panel]
     /// Whether the points are on a scale. If they are only cases, no line joins them.
-    var isOrdered = true
+    private var isOrdered: Bool { horizontal.labels.allSatisfy { $0.contains(where: \.isNumber) } }
+    private var width: Double { max(430, Double(horizontal.labels.count * 46)) }
 
-    private static let width = 430.0
     private static let height = 240.0
     private static let left = 58.0
     private static let top = 34.0
@@ -47,28 +35,27 @@ struct Plot {
     ]
 
     var svg: String {
-        let names = panels.first?.lines.map(\.name) ?? []
-        let wide = Double(panels.count) * (Self.left + Self.width) + Self.margin
-        let legend = Self.top + Self.height + 64
+        let names = series.labels.filter { !$0.isEmpty }
+        let wide = Self.left + width + Self.margin
+        let legend = Self.top + Self.height + 70
         let tall = legend + Double(names.count) * Self.legendLine
         var text = """
             <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 \(number(wide)) \(number(tall))" \
             width="\(number(wide))" height="\(number(tall))" role="img">
-            <title>\(Markup.escaped(panels.map(\.title).joined(separator: "; ") + "; by " + axis))</title>
+            <title>\(Markup.escaped(title))</title>
             <style>
             \(style)
             </style>
             <rect class="back" width="100%" height="100%"/>
 
             """
-        for (index, panel) in panels.enumerated() {
-            text += draw(panel, at: Double(index) * (Self.left + Self.width) + Self.left)
-        }
+        text += axes + series.labels.indices.map(line).joined()
         for (index, name) in names.enumerated() {
             let y = legend + Double(index) * Self.legendLine
-            if isOrdered { text += path(index, [(Self.left, y - 4), (Self.left + 40, y - 4)]) }
+            text += path(index, [(Self.left, y - 4), (Self.left + 40, y - 4)])
             text += marker(index, Self.left + 20, y - 4)
-            text += label(name, Self.left + 50, y, "start")
+            let mark = series.defaults.contains(name) && name != "default" ? " (default)" : ""
+            text += label("\(series.name) = \(name)\(mark)", Self.left + 50, y, "start")
         }
         return text + "</svg>\n"
     }
@@ -89,44 +76,49 @@ struct Plot {
             """
     }
 
-    private func draw(_ panel: Panel, at left: Double) -> String {
-        let width = Self.width - Self.margin
-        let values = panel.lines.flatMap { $0.values }.compactMap { $0 }
-        // If all values are zero, error bars that fill the panel would look like data.
-        let capacity = values.allSatisfy { $0.value == 0 } ? 10.0 : 1
-        let highest = values.map { $0.interval.upperBound * capacity }.max() ?? 1
-        let top = panel.top ?? Self.roundedUp(max(highest, 0.1))
-        func x(_ point: Int) -> Double { left + width * (Double(point) + 0.5) / Double(labels.count) }
-        func y(_ value: Double) -> Double { Self.top + Self.height * (1 - min(value / top, 1)) }
+    /// The end of the vertical scale. A percentage always has its whole range, so that error bars around zero do not look like data.
+    private var scaleEnd: Double {
+        limit.isFinite ? limit : Self.roundedUp(values.compactMap { $0?.interval.upperBound }.reduce(0.2, max))
+    }
 
-        var text = label("\(panel.title), \(panel.unit)", left, 18, "start", "title")
+    private func x(_ point: Int) -> Double {
+        Self.left + width * (Double(point) + 0.5) / Double(horizontal.labels.count)
+    }
+    private func y(_ value: Double) -> Double { Self.top + Self.height * (1 - value / scaleEnd) }
+
+    private var axes: String {
+        var text = label(title.capitalizedSentence, Self.left, 18, "start", "title")
         for step in 0...4 {
-            let value = top * Double(step) / 4
-            text += rule(step == 0 ? "axis" : "grid", (left, y(value)), (left + width, y(value)))
-            text += label(number(value), left - 6, y(value) + 4, "end")
+            let value = scaleEnd * Double(step) / 4
+            text += rule(step == 0 ? "axis" : "grid", (Self.left, y(value)), (Self.left + width, y(value)))
+            text += label(number(value), Self.left - 6, y(value) + 4, "end")
         }
-        for (point, name) in labels.enumerated() {
-            text += label(name, x(point), Self.top + Self.height + 17, "middle")
-        }
-        text += label(axis, left + width / 2, Self.top + Self.height + 36, "middle")
-        for (index, line) in panel.lines.enumerated() {
-            // The points are side by side, so that the bars of lines with equal values are visible.
-            let shift = (Double(index) - Double(panel.lines.count - 1) / 2) * (isOrdered ? 5 : 7)
-            var points: [(Double, Double)] = []
-            for (point, known) in line.values.enumerated() {
-                guard let known else { continue }
-                points.append((x(point) + shift, y(known.value)))
-                text += rule(
-                    "s\(index)", (x(point) + shift, y(known.interval.lowerBound)),
-                    (x(point) + shift, y(known.interval.upperBound)))
+        for (point, name) in horizontal.labels.enumerated() {
+            text += label(name, x(point), y(0) + 18, "middle")
+            if horizontal.defaults.contains(name), name != "default" {
+                text += label("(default)", x(point), y(0) + 32, "middle")
             }
-            if isOrdered { text += path(index, points) }
-            for point in points { text += marker(index, point.0, point.1) }
         }
-        return text
+        return text + label(horizontal.name, Self.left + width / 2, y(0) + 48, "middle", "title")
+    }
+
+    private func line(_ index: Int) -> String {
+        // The lines are side by side, so that equal values do not hide each other.
+        let shift = (Double(index) - Double(series.labels.count - 1) / 2) * 7
+        let points = horizontal.labels.indices.compactMap { point in
+            values[point * series.labels.count + index].map { (x: x(point) + shift, estimate: $0) }
+        }
+        let bars = points.map { x, estimate in
+            rule(
+                "s\(index % Self.strokes.count)", (x, y(estimate.interval.lowerBound)),
+                (x, y(estimate.interval.upperBound)))
+                + marker(index, x, y(estimate.value))
+        }
+        return path(index, points.map { ($0.x, y($0.estimate.value)) }) + bars.joined()
     }
 
     private func path(_ index: Int, _ points: [(Double, Double)]) -> String {
+        guard isOrdered else { return "" }
         let index = index % Self.strokes.count
         let dash = Self.strokes[index].2
         return "<polyline class=\"line s\(index)\"" + (dash.isEmpty ? "" : " stroke-dasharray=\"\(dash)\"")

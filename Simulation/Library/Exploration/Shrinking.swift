@@ -1,5 +1,21 @@
 import RedlockCore
 
+extension Array {
+    /// Removes elements while the rest still fails, first in large blocks, then in smaller ones. This is Zeller's delta debugging
+    /// without the complements.
+    func shrunk(while fails: (Self) throws -> Bool) rethrows -> Self {
+        var rest = self
+        for block in sequence(first: Swift.max(1, count / 2), next: { $0 / 2 }).prefix(while: { $0 > 0 }) {
+            var start = 0
+            while start < rest.count {
+                let candidate = Array(rest.prefix(start) + rest.dropFirst(start + block))
+                if try fails(candidate) { rest = candidate } else { start += block }
+            }
+        }
+        return rest
+    }
+}
+
 /// Makes a failing schedule smaller: removes everything that is not needed for the same oracle to fail.
 package struct Shrinker {
     package private(set) var schedule: Schedule
@@ -60,19 +76,11 @@ package struct Shrinker {
         _ = keep(candidate)
     }
 
-    /// Removes faults, first in large blocks, then in smaller ones. This is Zeller's delta debugging without the
-    /// complements.
     private mutating func dropFaults() {
-        var block = max(1, schedule.faults.count / 2)
-        while true {
-            var start = 0
-            while start < schedule.faults.count {
-                var candidate = schedule
-                candidate.faults.removeSubrange(start..<min(start + block, schedule.faults.count))
-                if !keep(candidate) { start += block }
-            }
-            if block == 1 { return }
-            block /= 2
+        _ = schedule.faults.shrunk { faults in
+            var candidate = schedule
+            candidate.faults = faults
+            return keep(candidate)
         }
     }
 

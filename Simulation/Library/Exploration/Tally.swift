@@ -1,6 +1,8 @@
 /// The totals of many runs.
 package struct Tally: Sendable {
     package var runs = 0
+    /// The seeds of the runs with two holders, whatever the cause.
+    package var seedsWithOverlap: [UInt64] = []
     package var violated: [Failure] = []
     package var inconclusive: [Failure] = []
     package var grants = 0
@@ -8,12 +10,7 @@ package struct Tally: Sendable {
     package var extensions = 0
     package var losses = 0
     package var extendingLosses = 0
-    package var risks = 0
     package var fencedGrants = 0
-    package var raises = 0
-    /// The number of runs with fencing tokens, and of those in which no client's clock is behind a lost number.
-    package var fencedRuns = 0
-    package var unexplainedFencedRuns = 0
     package var events = 0
     package var duration: Int64 = 0
     package var faults = 0
@@ -45,18 +42,13 @@ package struct Tally: Sendable {
 
     package mutating func add(_ schedule: Schedule, _ outcome: Outcome) {
         runs += 1
+        if !outcome.measurements.overlaps.isEmpty { seedsWithOverlap.append(schedule.seed) }
         grants += outcome.grants
         attempts += outcome.attempts
         extensions += outcome.extensions
         losses += outcome.losses
         extendingLosses += outcome.extendingLosses
-        risks += outcome.risks
         fencedGrants += outcome.fencedGrants
-        raises += outcome.raises
-        if outcome.fencedGrants > 0 {
-            fencedRuns += 1
-            if !outcome.breaches.contains(where: { $0.assumption == .numbers }) { unexplainedFencedRuns += 1 }
-        }
         unexplainedGrants += outcome.unexplainedGrants
         unexplainedFencedGrants += outcome.unexplainedFencedGrants
         for position in checked.indices { checked[position] += outcome.checked[position] }
@@ -68,23 +60,20 @@ package struct Tally: Sendable {
         // A sum, so that the order in which threads finish does not matter.
         hash &+= outcome.hash
         for oracle in Set(outcome.violations.map(\.oracle)) { failures[oracle.index] += 1 }
-        guard let worst = outcome.worst else { return }
+        guard let worst = outcome.headline else { return }
         let failure = Failure(schedule: schedule, violation: worst)
         if outcome.verdict == .violated { violated.append(failure) } else { inconclusive.append(failure) }
     }
 
     package mutating func add(_ other: Tally) {
         runs += other.runs
+        seedsWithOverlap += other.seedsWithOverlap
         grants += other.grants
         attempts += other.attempts
         extensions += other.extensions
         losses += other.losses
         extendingLosses += other.extendingLosses
-        risks += other.risks
         fencedGrants += other.fencedGrants
-        raises += other.raises
-        fencedRuns += other.fencedRuns
-        unexplainedFencedRuns += other.unexplainedFencedRuns
         unexplainedGrants += other.unexplainedGrants
         unexplainedFencedGrants += other.unexplainedFencedGrants
         for index in checked.indices { checked[index] += other.checked[index] }
@@ -108,6 +97,4 @@ package struct Tally: Sendable {
     /// Whether too little happened for the verdict to mean anything.
     package var isVacuous: Bool { grants < runs * 2 }
 
-    /// The upper bound of the share of seeds with a violation, for a sweep without one, at 95 % by the rule of three.
-    package var bound: String { "0 of \(Format.grouped(runs)) seeds (≤ 3/\(Format.grouped(runs)) at 95 %)" }
 }

@@ -28,8 +28,8 @@ package struct HistoryRecord: Sendable {
         /// `attempts` is the number that the caller got with its answer.
         case granted(
             caller: Int, resource: Int, attempt: Int32, validUntil: Instant, fencingToken: Int64?, attempts: Int)
-        /// `wasOutvoted`: because of other clients.
-        case refused(caller: Int, attempts: Int, wasOutvoted: Bool = false)
+        /// `wasOutvoted`: because of other clients. `isFailure`: no quorum could decide.
+        case refused(caller: Int, attempts: Int, wasOutvoted: Bool = false, isFailure: Bool = false)
         /// `validUntil` is the end of validity after the extension, on the client's clock.
         case extended(caller: Int, validUntil: Instant)
         /// `isByNodes`: no quorum confirmed the lease.
@@ -128,8 +128,7 @@ package struct HistoryRecord: Sendable {
         /// A write leaves its process. `plannedAt` is when it was due to leave after the check. `isHeldUp`: the network
         /// delays it for longer than a lease.
         case writeSent(grant: Int, plannedAt: Int64, isHeldUp: Bool)
-        /// `isVisit`: it reads and changes nothing.
-        case writeArrived(grant: Int, checkedAt: Int64, isAccepted: Bool, isVisit: Bool)
+        case writeArrived(grant: Int, checkedAt: Int64, isAccepted: Bool)
 
         // MARK: The end of a live run
 

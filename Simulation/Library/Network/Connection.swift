@@ -82,8 +82,8 @@ struct Connection: Sendable {
     /// The node's record, as the last handshake or probe on this connection has read it.
     var record: String?
     var role = Role.commands
-    /// The resources to whose channels the connection is subscribed, one bit each.
-    var subscriptions: UInt32 = 0
+    /// The resources whose channels it is subscribed to.
+    var subscriptions: Set<Int> = []
     var isClosedByClient = false
     var isClosedByNode = false
     /// When the client learned that it is connected; never before.

@@ -157,9 +157,9 @@ extension Network {
 
     /// The connections that are subscribed to a resource's channel on the node, in this incarnation of the node.
     func subscribers(to resource: Int, on node: Int, incarnation: UInt32) -> [Int] {
-        let bit = UInt32(1) << UInt32(resource)
-        return connections.indices.filter { index in
-            connections[index].subscriptions & bit != 0 && connections[index].isInUse && connections[index].node == node
+        connections.indices.filter { index in
+            connections[index].subscriptions.contains(resource) && connections[index].isInUse
+                && connections[index].node == node
                 && !connections[index].isClosedByNode && connections[index].incarnation == incarnation
         }
     }

@@ -2,32 +2,45 @@ import RedlockCore
 
 /// Formats numbers for people.
 package enum Format {
-    /// Formats a time to the microsecond: `12.345678 s`.
+    /// In nanoseconds.
+    package static let millisecond: Int64 = 1_000_000
+    package static let second: Int64 = 1_000_000_000
+
+    /// Formats a moment to the millisecond: `12.345 s`.
     package static func seconds(_ nanoseconds: Int64) -> String {
-        if nanoseconds >= Clock.never { return "never" }
-        let microseconds = nanoseconds / 1_000
-        return "\(microseconds < 0 ? "-" : "")\(abs(microseconds) / 1_000_000)."
-            + padded(abs(microseconds) % 1_000_000, 6) + " s"
+        nanoseconds >= Clock.never ? "never" : decimal(nanoseconds, per: second) + " s"
     }
 
-    /// The name of a resource: `a` for the first of 26.
+    /// Formats whole microseconds exactly, as the value of an option: `1.5s`.
+    package static func argument(_ nanoseconds: Int64) -> String {
+        nanoseconds.isMultiple(of: millisecond)
+            ? decimal(nanoseconds, per: second) + "s" : decimal(nanoseconds, per: millisecond) + "ms"
+    }
+
+    /// Formats a measured value, rounded to three decimals.
+    package static func number(_ value: Double) -> String { decimal(Int64((value * 1_000).rounded()), per: 1_000) }
+
+    /// The name of a resource: `a` for the first.
     package static func letter(_ resource: Int) -> String {
-        String(UnicodeScalar(UInt8(ascii: "a") + UInt8(resource % 26)))
+        String(decoding: SimulatedNode.key(of: resource), as: UTF8.self)
     }
 
     /// Formats a length of time in the unit that fits best.
     package static func length(_ nanoseconds: Int64) -> String {
-        let size = abs(nanoseconds)
-        switch size {
-        case 10_000_000_000...: return decimal(nanoseconds, per: 1_000_000_000) + " s"
-        case 1_000_000...: return decimal(nanoseconds, per: 1_000_000) + " ms"
-        default: return decimal(nanoseconds, per: 1_000) + " µs"
-        }
+        abs(nanoseconds) >= second
+            ? decimal(nanoseconds, per: second) + " s" : decimal(nanoseconds, per: millisecond) + " ms"
+    }
+
+    /// Formats a measured length of time, rounded to three significant digits.
+    package static func measured(_ nanoseconds: Int64) -> String {
+        var unit: Int64 = 1
+        while nanoseconds / unit >= 1_000 { unit *= 10 }
+        return length((nanoseconds + unit / 2) / unit * unit)
     }
 
     /// The text that follows an outcome if a pause explains it; empty if there is no pause.
     static func pause(_ pause: Nanoseconds?) -> String {
-        pause.map { ", and the client did not run for at least \(length($0.count))" } ?? ""
+        pause.map { "; the client was paused for at least \(length($0.count))" } ?? ""
     }
 
     /// Formats a number with up to three decimals, without trailing zeros.
@@ -62,4 +75,14 @@ package enum Format {
         let text = String(number)
         return String(repeating: "0", count: max(0, digits - text.utf8.count)) + text
     }
+}
+
+extension String {
+    var capitalizedSentence: String { prefix(1).uppercased() + dropFirst() }
+}
+
+// The simulator counts nodes and clients from 0, and people count them from 1.
+extension DefaultStringInterpolation {
+    package mutating func appendInterpolation(node index: Int) { appendLiteral("node " + String(index + 1)) }
+    package mutating func appendInterpolation(client index: Int) { appendLiteral("client " + String(index + 1)) }
 }

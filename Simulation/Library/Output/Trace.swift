@@ -8,17 +8,23 @@ package struct TraceRecord: Hashable, Sendable {
         case execute
         case reply
         case answer
-        case believe
-        case disbelieve
+        /// A request got no decision from a quorum.
+        case failure
+        /// A holder is told that it has lost its lock.
+        case loss
+        /// A lease is valid until `value`.
+        case hold
+        case holdEnd = "hold-end"
+        /// A client asks the node for no new lock until `value`.
+        case quarantine
         /// The key that a node has for a resource, from now on.
         case key
         case node
         case client
         case fault
         case faultEnd = "fault-end"
-        case breach
-        case write
-        case margin
+        case staleWrite = "stale-write"
+        case fencedWrite = "fenced-write"
         case violation
     }
 
@@ -29,7 +35,7 @@ package struct TraceRecord: Hashable, Sendable {
     package var worker: Int
     package var resource: Int
     package var attempt: Int32
-    /// An expiry in nanoseconds of true time, a margin in nodes, or the index of a fault.
+    /// An expiry in nanoseconds of true time, or the index of a fault.
     package var value: Int64
     package var text: String
 
@@ -48,14 +54,15 @@ package struct TraceRecord: Hashable, Sendable {
         self.text = text
     }
 
+    /// Everything counts from 1 here, as in messages.
     package var json: JSON {
-        func present(_ number: Int) -> JSON? { number < 0 ? nil : JSON(number) }
-        let isTime = kind == .key || kind == .believe
+        func present(_ number: Int) -> JSON? { number < 0 ? nil : JSON(number + 1) }
+        let isTime = ![.fault, .faultEnd].contains(kind)
         return .record([
             "at_us": .number(at / 1_000), "kind": .string(kind.rawValue), "client": present(client),
             "node": present(node), "worker": present(worker), "resource": present(resource),
             "attempt": present(Int(attempt)),
-            isTime ? "until_us" : "value": value < 0 ? nil : .number(isTime ? value / 1_000 : value),
+            "until_us": isTime && value >= 0 ? .number(value / 1_000) : nil,
             "text": text.isEmpty ? nil : .string(text),
         ])
     }

@@ -5,10 +5,10 @@ import RedlockCore
 extension Refusal.Reason {
     var words: String {
         switch self {
-        case .heldByAnother: "others hold it"
-        case .unavailable: "too few nodes could be reached or could vote"
-        case .expired: "the answers took longer than the validity"
-        case .denied: "too many nodes refuse the user"
+        case .heldByAnother: "another client holds the lock"
+        case .unavailable: "no quorum is available"
+        case .expired: "the lease expired before a quorum had answered"
+        case .denied: "access is denied"
         case .cancelled: "it was cancelled"
         case .otherPermits(let count): "there are \(count) permits"
         case .shutDown: "the client was shut down"
@@ -19,8 +19,8 @@ extension Refusal.Reason {
 extension ExtensionRefusal.Reason {
     var words: String {
         switch self {
-        case .notExtended: "no quorum of nodes extended the lease"
-        case .expired: "the validity of the lease was over"
+        case .notExtended: "no quorum is available"
+        case .expired: "the lease had expired"
         case .lost: "the lease was lost"
         case .released: "the lease was released"
         }
@@ -31,8 +31,8 @@ extension Risk {
     var words: String {
         switch self {
         case .noSpareNode: "no spare node is left"
-        case .notExtended: "the lease could not be extended so far"
-        case .clockGained: "its wall clock gained, and the lease is checked again"
+        case .notExtended: "a renewal failed"
+        case .clockGained: "its wall clock jumped, and the lease is checked again"
         }
     }
 }
@@ -40,14 +40,14 @@ extension Risk {
 extension Loss.Reason {
     var words: String {
         switch self {
-        case .notExtended: "the end of validity is near, and the lease was not extended"
-        case .expired: "the validity is over"
-        case .taken: "a quorum of nodes does not have its key any more"
-        case .clockJumped: "the clock of a node that it needs was set forward"
+        case .notExtended: "the lease was not renewed in time"
+        case .expired: "the lease expired"
+        case .taken: "too many nodes no longer have its key"
+        case .clockJumped: "a node's clock jumped forward"
         case .notReclaimed: "its key could not be restored within the quarantine"
-        case .keyGone: "a node that it needs lost its key early"
-        case .clockGained: "its wall clock gained, and no quorum confirmed the lease"
-        case .maximumHold: "it was held for as long as it may be"
+        case .keyGone: "a node lost its key before it expired"
+        case .clockGained: "its wall clock jumped, and no quorum confirmed the lease"
+        case .maximumHold: "the maximum hold time was exceeded"
         case .shutDown: "the client was shut down"
         }
     }
@@ -56,10 +56,10 @@ extension Loss.Reason {
 extension Quarantine.Reason {
     var words: String {
         switch self {
-        case .dataLoss: "it may have lost its data"
+        case .dataLoss: "restart, failover or flush"
         case .recovering: "it is recovering, and not all nodes granted"
-        case .clockJumped(let gain): "its clock gained \(Format.length(gain.count))"
-        case .keyGone(let early): "a key was gone \(Format.length(early.count)) early"
+        case .clockJumped: "its clock jumped forward"
+        case .keyGone: "a key vanished before it expired"
         }
     }
 }

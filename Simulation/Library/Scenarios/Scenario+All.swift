@@ -1,13 +1,64 @@
 extension Scenario {
-    /// All scenarios, in the order of the manual.
-    package static var all: [Scenario] {
-        holders + clocks + memories + changes + quarantines + networks + extensions + services + fencing
-            + shortages + handshakes + machines + settings + stores + loads
+    package static var groups: [(title: String, scenarios: [Scenario])] {
+        [
+            ("The famous ones", famous), ("Holders", holders), ("Clocks", clocks),
+            ("Restarts and failovers", memories + changes + handshakes), ("The quarantine", quarantines),
+            ("The network", networks), ("Renewal", extensions), ("Lists of nodes", services), ("Fencing", fencing),
+            ("Memory", shortages), ("Virtual machines", machines), ("Settings", settings), ("SQL and etcd", stores),
+            ("Load", loads),
+        ]
     }
+
+    package static var all: [Scenario] { groups.flatMap(\.scenarios) }
 
     package static func named(_ name: String) -> Scenario? { all.first { $0.name == name } }
 
     static let doubleGrant: [Oracle] = [.overlap, .quorumMargin]
+
+    // MARK: The famous ones
+
+    /// The first two are from Martin Kleppmann, "How to do distributed locking" (2016), and the others from the Redis documentation.
+    private static var famous: [Scenario] {
+        [
+            Scenario(
+                "kleppmann-pause", "a holder is paused between its check and its write. Compare gc-pause-fenced",
+                .inconclusive([.staleWrite], .promptWrites), grants: 2
+            ) {
+                $0.acquire(0, at: 100)
+                $0.then(.write, 0, at: 500, delay: 10)
+                $0.fault(.clientPause, at: 505, clients: [0], for: 3_000)
+                $0.acquire(1, at: 600, wait: 5_000)
+            },
+            Scenario(
+                "kleppmann-clock-jump",
+                "a node's clock jumps forward, and without the clock watch two clients hold the lock. Compare clock-jump-forward",
+                .inconclusive([.overlap], .clockSteps), grants: 2
+            ) {
+                $0.options.watchesClocks = false
+                $0.jumpOfBareMajority()
+            },
+            Scenario(
+                "restart-without-persistence",
+                "a node restarts empty, and without the quarantine two clients hold the lock. Compare crash-amnesia",
+                .inconclusive([.overlap], .memory), grants: 2
+            ) {
+                $0.options.quarantine = 0
+                $0.crashAmnesia()
+            },
+            Scenario(
+                "failover",
+                "the only Redis fails over before its replica has the key, and without the quarantine two clients hold the "
+                    + "lock. Compare failover-lagging-replica",
+                .inconclusive([.overlap], .memory), grants: 2
+            ) {
+                $0.options.nodes = 1
+                $0.options.quarantine = 0
+                $0.acquire(0, at: 200)
+                $0.fault(.nodeFailover, at: 600, nodes: [0], amount: 500)
+                $0.acquire(1, at: 1_200)
+            },
+        ]
+    }
 
     // MARK: Holders
 
@@ -38,15 +89,6 @@ extension Scenario {
                 $0.acquire(0, at: 100, maximumAttempts: 1)
                 $0.fault(.clientPause, at: 100.2, clients: [0], for: 3_000)
                 $0.acquire(1, at: 200, wait: 5_000)
-            },
-            Scenario(
-                "gc-pause-after-check", "a holder is paused between its check and its write",
-                .inconclusive([.staleWrite], .promptWrites), grants: 2
-            ) {
-                $0.acquire(0, at: 100)
-                $0.then(.write, 0, at: 500, delay: 10)
-                $0.fault(.clientPause, at: 505, clients: [0], for: 3_000)
-                $0.acquire(1, at: 600, wait: 5_000)
             },
             Scenario(
                 "client-suspend", "a holder's machine is suspended beyond the ttl", grants: 2,
@@ -93,16 +135,9 @@ extension Scenario {
         [
             Scenario(
                 "clock-jump-forward",
-                "a clock of a bare majority jumps by more than the ttl; no other client gets the lock, the holder gets a loss",
+                "a clock of a bare majority jumps by more than the TTL; no other client gets the lock, the holder is told of the loss",
                 .inconclusive([.quorumMargin], .clockSteps), grants: 1, marks: [.lossByClockJump]
             ) { $0.jumpOfBareMajority() },
-            Scenario(
-                "clock-jump-forward-unwatched", "the same without the clock watch",
-                .inconclusive([.overlap], .clockSteps), grants: 2
-            ) {
-                $0.options.watchesClocks = false
-                $0.jumpOfBareMajority()
-            },
             Scenario("clock-jump-forward-two-of-five", "two of five clocks jump; the other three hold", grants: 1) {
                 $0.acquire(0, at: 100)
                 $0.fault(.nodeClockJump, at: 500, nodes: [0, 1], amount: 5_000)
@@ -110,7 +145,7 @@ extension Scenario {
             },
             Scenario(
                 "clock-jump-forward-three-of-five",
-                "three of five clocks jump: a majority is free until the holder gets the loss",
+                "three of five clocks jump: a majority is free until the holder learns of the loss",
                 .inconclusive([.quorumMargin], .clockSteps), grants: 2, marks: [.lossByClockJump]
             ) {
                 $0.acquire(0, at: 100)

@@ -46,7 +46,7 @@ extension Scenario {
             },
             Scenario(
                 "fencing-memory-lost-clocks-apart",
-                "a majority loses its numbers, and the next holder's clock is behind: fencing fails",
+                "a majority loses its fencing counters, and the next holder's clock is behind: fencing fails",
                 .inconclusive([.fencingOrder, .outOfOrderWrite], .numbers), grants: 2
             ) {
                 $0.writeLate()
@@ -69,7 +69,7 @@ extension Scenario {
             },
             Scenario(
                 "fencing-number-bad",
-                "one node has an implausibly high number; its vote fails, and the tokens are not affected",
+                "one node has an implausibly high fencing counter; its vote fails, and the tokens are not affected",
                 grants: 2,
                 marks: [.errorReply]
             ) {
@@ -92,7 +92,7 @@ extension Scenario {
             },
             Scenario(
                 "fencing-numbers-forgotten",
-                "old numbers are deleted, and the next client's clock is behind: the low-water mark replaces the numbers",
+                "old fencing counters are deleted, and the next client's clock is behind: the low-water mark replaces the fencing counters",
                 grants: 2,
                 marks: [.fencingTokenRaised]
             ) {

@@ -21,7 +21,7 @@ extension Scenario {
             ) { $0.extendInBurst() },
             Scenario(
                 "acquires-beside-leases",
-                "the nodes cannot extend all leases at every third of the ttl; new requests are granted, and no lease is lost",
+                "the nodes cannot extend all leases at every third of the TTL; new requests are granted, and no lease is lost",
                 grants: Schedule.crowd, losses: 0, seconds: 12, simulatedOnly: reason
             ) { $0.askBesideLeases() },
             Scenario(

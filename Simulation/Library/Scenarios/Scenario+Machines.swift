@@ -99,7 +99,7 @@ extension Scenario {
             ) { $0.stopHolder(wallIsRightAfter: 60_000) },
             Scenario(
                 "machine-stopped-shortly",
-                "a holder's machine is stopped for part of the ttl; its wall clock and the nodes' clocks reveal this",
+                "a holder's machine is stopped for part of the TTL; its wall clock and the nodes' clocks reveal this",
                 grants: 1, marks: [.inDoubt, .lossByClockJump]
             ) {
                 $0.acquire(0, at: 100)
@@ -176,7 +176,7 @@ extension Scenario {
             },
             Scenario(
                 "extension-by-other-ttls",
-                "a lease is extended by a shorter ttl, which changes nothing, and then by a longer one",
+                "a lease is extended by a shorter TTL, which changes nothing, and then by a longer one",
                 grants: 2, marks: [.extended]
             ) {
                 $0.acquire(0, at: 100)

@@ -155,7 +155,6 @@ extension Scenario {
     // MARK: Quarantine
 
     static var quarantines: [Scenario] {
-        let lost = Expectation.inconclusive(doubleGrant, .memory)
         return [
             Scenario(
                 "quarantine-on", "a node that lost its keys votes again after the end of the lease", grants: 2,
@@ -163,10 +162,6 @@ extension Scenario {
             ) {
                 $0.crashAmnesia()
                 $0.acquire(1, at: 1_800, wait: 4_000)
-            },
-            Scenario("quarantine-off", "a node that lost its keys votes at once", lost, grants: 2) {
-                $0.options.quarantine = 0
-                $0.crashAmnesia()
             },
             Scenario(
                 "quarantine-jumped-clock",

@@ -16,7 +16,7 @@ extension Scenario {
             },
             Scenario(
                 "row-wait",
-                "a client dies while its acquire waits for the disk of SQL servers, and gets the lock afterwards; it ends by its ttl",
+                "a client dies while its acquire waits for the disk of SQL servers, and gets the lock afterwards; it ends by its TTL",
                 grants: 1, marks: [.setOnOldConnection], simulatedOnly: "a real disk cannot be slowed down"
             ) {
                 $0.options.stores = [.postgresql]

@@ -25,10 +25,10 @@ package struct Scenario: Sendable {
     /// Compares an outcome with the expectation. Returns the differences; empty if there are none.
     package func check(_ outcome: Outcome) -> [String] {
         var faults: [String] = []
-        let found = outcome.worst.map { "\($0.oracle.rawValue): \($0.message)" } ?? "every promise was kept"
+        let found = outcome.worst.map { "\($0.oracle.rawValue): \($0.message)" } ?? "no failure"
         switch expected {
         case .held:
-            if outcome.verdict != .held { faults.append("expected every promise to be kept; found \(found)") }
+            if outcome.verdict != .held { faults.append("expected no failure; found \(found)") }
         case .inconclusive(let oracles, let assumption):
             if outcome.verdict != .inconclusive || !outcome.violations.contains(where: { oracles.contains($0.oracle) })
             {
@@ -45,15 +45,6 @@ package struct Scenario: Sendable {
         return faults
     }
 
-    /// The expectation in words: `held`, or the oracles that fail and the reason.
-    package var expectation: String {
-        switch expected {
-        case .held: "held"
-        case .inconclusive(let oracles, let assumption):
-            oracles.map(\.rawValue).joined(separator: " or ") + ", once it is not true that " + assumption.rawValue
-        case .violated(let oracle): "\(oracle.rawValue), as the library is broken on purpose"
-        }
-    }
 }
 
 // MARK: - Construction

@@ -75,6 +75,12 @@ package struct Fault: Hashable, Sendable {
         /// A replica that is `amount` behind takes the node's address. For `duration`, the old primary goes on answering the
         /// connections that it has.
         case nodeDeposed = "node-deposed"
+        /// The process is down for `duration`, and returns with all its data.
+        case nodeRestart = "node-restart"
+        /// The process is down for `duration`, and returns without any data.
+        case nodeWipe = "node-wipe"
+        /// The process dies. After `duration`, a replica that was `amount` behind takes its place.
+        case nodeSlowFailover = "node-slow-failover"
     }
 
     /// The eviction policy of a node at its `maxmemory`: the settings of Redis' `maxmemory-policy`.
@@ -142,7 +148,18 @@ package struct Fault: Hashable, Sendable {
     package var end: Int64 { at + duration }
 }
 
+extension [Fault] {
+    /// The latest fault of this kind that a node or a client has at this time. The end of one fault must not end another.
+    package func inForce(_ kind: Fault.Kind, on index: Int, at time: Int64) -> Fault? {
+        last { $0.kind == kind && ($0.at..<$0.end).contains(time) && ($0.nodes + $0.clients).contains(index) }
+    }
+}
+
 extension Fault.Kind {
+    /// Whether the node's process is down while the fault lasts.
+    package var stopsNode: Bool {
+        [.nodeKill, .nodePowerLoss, .nodeRestart, .nodeWipe, .nodeSlowFailover].contains(self)
+    }
     package enum Target: Sendable {
         case node
         case client
@@ -154,7 +171,7 @@ extension Fault.Kind {
         case .nodeKill, .nodePowerLoss, .nodePause, .nodeSlow, .fsyncStall, .nodeErrors, .nodeClockJump, .nodeClockRate,
             .nodeClockStrobe, .nodeFlush, .nodeEvict, .nodeFailover, .scriptFlush, .nodeSettings, .nodeReplica,
             .nodeInfoDenied, .nodeBadNumber, .nodeForgetCounters, .nodeMemory, .nodeHandshake, .nodeRestore,
-            .nodeDeposed:
+            .nodeDeposed, .nodeRestart, .nodeWipe, .nodeSlowFailover:
             .node
         case .clientStop, .clientPause, .clientSuspend, .clientCrash, .clientShutdown, .clientClockJump,
             .clientClockRate, .clientBreak:
@@ -176,7 +193,7 @@ extension Fault.Kind {
     package var unit: Unit? {
         switch self {
         case .nodeSlow, .fsyncStall, .nodeClockJump, .nodeClockStrobe, .nodeFailover, .nodeReplica, .clientClockJump,
-            .linkDelay, .nodeForgetCounters, .nodeRestore, .clientStop, .nodeDeposed:
+            .linkDelay, .nodeForgetCounters, .nodeRestore, .clientStop, .nodeDeposed, .nodeSlowFailover:
             .time
         case .nodeClockRate, .clientClockRate: .partsPerBillion
         case .linkLoss, .nodeMemory: .perMille

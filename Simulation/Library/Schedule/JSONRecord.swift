@@ -23,7 +23,7 @@ struct JSONRecord {
     private let what: String
 
     init(_ json: JSON, _ what: String, keys: [String]) throws(ScheduleError) {
-        guard case .object(let members) = json else { throw ScheduleError("\(what) is no object") }
+        guard case .object(let members) = json else { throw ScheduleError("\(what) is not an object") }
         for member in members where !keys.contains(member.key) {
             throw .unknown("key of \(what)", member.key, among: keys)
         }
@@ -39,7 +39,7 @@ struct JSONRecord {
     }
 
     func number(_ key: String, _ range: ClosedRange<Int64>) throws(ScheduleError) -> Int64 {
-        guard case .number(let number) = try value(key) else { throw ScheduleError("\"\(key)\" is no number") }
+        guard case .number(let number) = try value(key) else { throw ScheduleError("\"\(key)\" is not a number") }
         guard range.contains(number) else {
             throw ScheduleError(
                 "\"\(key)\" is \(number); it must be from \(range.lowerBound) to \(range.upperBound)")
@@ -61,7 +61,7 @@ struct JSONRecord {
     }
 
     func string(_ key: String) throws(ScheduleError) -> String {
-        guard case .string(let string) = try value(key) else { throw ScheduleError("\"\(key)\" is no string") }
+        guard case .string(let string) = try value(key) else { throw ScheduleError("\"\(key)\" is not a string") }
         return string
     }
 
@@ -87,7 +87,7 @@ struct JSONRecord {
     }
 
     func array(_ key: String, atMost count: Int) throws(ScheduleError) -> [JSON] {
-        guard case .array(let elements) = try value(key) else { throw ScheduleError("\"\(key)\" is no array") }
+        guard case .array(let elements) = try value(key) else { throw ScheduleError("\"\(key)\" is not an array") }
         guard elements.count <= count else {
             throw ScheduleError("\"\(key)\" has \(elements.count) elements; at most \(count) are allowed")
         }

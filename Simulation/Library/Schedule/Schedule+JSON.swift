@@ -50,32 +50,33 @@ extension Schedule {
 }
 
 extension Fault {
+    private static let keys = [
+        "at_us", "kind", "clients", "nodes", "for_us", "amount_us", "rate_ppb", "per_mille", "resource",
+        "fencing_number", "text", "direction",
+    ]
     var json: JSON {
         let unit = kind.unit
         return .record([
             "at_us": .number(at / 1_000), "kind": .string(kind.rawValue),
-            "clients": clients.isEmpty ? nil : .array(clients.map { JSON($0) }),
-            "nodes": nodes.isEmpty ? nil : .array(nodes.map { JSON($0) }),
+            "clients": kind.target == .node ? nil : .array(clients.map { JSON($0) }),
+            "nodes": kind.target == .client ? nil : .array(nodes.map { JSON($0) }),
             "for_us": kind.isInstant ? nil : .number(duration / 1_000),
             "amount_us": unit == .time ? .number(amount / 1_000) : nil,
             "rate_ppb": unit == .partsPerBillion ? .number(amount) : nil,
             "per_mille": unit == .perMille ? .number(amount) : nil,
             "resource": unit == .resource ? .number(amount) : nil,
             "fencing_number": unit == .fencingNumber ? .number(amount) : nil,
-            "text": text.isEmpty ? nil : .string(text),
+            "text": kind.hasText ? .string(text) : nil,
             "direction": kind == .partition ? .string(direction.rawValue) : nil,
         ])
     }
 
     init(json: JSON, _ options: SimulationOptions) throws(ScheduleError) {
-        let record = try JSONRecord(
-            json, "a fault",
-            keys: [
-                "at_us", "kind", "clients", "nodes", "for_us", "amount_us", "rate_ppb", "per_mille", "resource",
-                "fencing_number", "text", "direction",
-            ])
+        let record = try JSONRecord(json, "a fault", keys: Self.keys)
         let kind: Kind = try record.word("kind", "fault")
         self.init(kind, at: try record.time("at_us"))
+        // A fault uses exactly the keys that it writes.
+        _ = try JSONRecord(json, "the fault \(kind.rawValue)", keys: Self.keys.filter { self.json[$0] != nil })
         if kind.target != .node { clients = try record.indices("clients", of: "client", below: options.clients) }
         if kind.target != .client { nodes = try record.indices("nodes", of: "node", below: options.nodes) }
         if !kind.isInstant { duration = try record.time("for_us") }

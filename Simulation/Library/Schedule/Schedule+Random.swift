@@ -1,10 +1,14 @@
 import RedlockCore
 
 extension Schedule {
+    package init(random seed: UInt64, _ profile: Profile) { self.init(random: seed, profile) { _ in } }
+
     /// Draws a schedule from a seed: first the run's knobs, then its faults, one kind after the other.
     ///
     /// - Parameter fit: Changes the knobs before the faults are drawn.
-    package init(random seed: UInt64, _ profile: Profile, fitting fit: (inout SimulationOptions) -> Void = { _ in }) {
+    package init(random seed: UInt64, _ profile: Profile, fitting fit: (inout SimulationOptions) throws -> Void)
+        rethrows
+    {
         self.init(seed: seed)
         var random = Randomness(seed: seed, .options)
         options = SimulationOptions(random: &random, profile)
@@ -13,11 +17,11 @@ extension Schedule {
         options.drawSafeguards(seed)
         options.drawLimits(seed)
         options.drawClients(seed, profile)
-        if profile == .rollout { options.drawRollout(seed) }
         if profile == .modes { options.drawUses(seed) }
         if profile == .stores { options.drawStores(seed) }
         if profile == .restarts { options.drawRestarts(seed) }
-        fit(&options)
+        try fit(&options)
+        if profile == .rollout { options.drawRollout(seed) }
         options.drawQuarantines(seed, profile)
         healAt = min(max(options.ttl * random.within(2...8), Self.shortestRun), Self.longestRun)
         // Some seeds have no faults, to check promises that hold only without faults, such as the limit on polling.
@@ -222,6 +226,14 @@ extension SimulationOptions {
         fallbackDelay = Self.milliseconds(random.choose([200, 1_000, 1_000, 5_000]))
         foreignClients = random.choose([0, 0, 0, 0, 1])
         if random.chance(perMille: 200) { workersPerClient = 4 }
+    }
+
+    /// Raises the timeouts and the TTL to what a slower network needs. Drawn settings have that already.
+    mutating func leaveTimeForRoundTrips() {
+        nodeTimeout = max(nodeTimeout, Self.milliseconds(2) + 8 * delay + 2 * jitter)
+        connectTimeout = max(connectTimeout, 4 * roundTrip)
+        retryJitter = max(retryJitter, 8 * delay)
+        ttl = max(ttl, 2 * nodeTimeout)
     }
 
     /// Draws the knobs of fencing. They have their own stream, because they were added after seeds had been recorded.

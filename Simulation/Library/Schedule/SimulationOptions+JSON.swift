@@ -22,7 +22,7 @@ extension SimulationOptions {
             "jitter_us": time(jitter), "two_sites": .bool(twoSites), "self_extending_per_mille": .number(autoRenewing),
             "cancelled_per_mille": .number(cancelled), "hold_us": time(hold),
             "check_to_write_us": checkToWrite == Self().checkToWrite ? nil : time(checkToWrite),
-            "visits_first": visitsFirst ? true : nil, "think_us": time(think), "wait_us": time(wait),
+            "load": load?.json, "think_us": time(think), "wait_us": time(wait),
             "node_rates_ppb": list(nodeRates), "client_rates_ppb": list(clientRates),
             "fenced_clients": fencedClients == 0 ? nil : JSON(fencedClients),
             "late_writes_per_mille": lateWrites == 0 ? nil : .number(lateWrites),
@@ -48,8 +48,10 @@ extension SimulationOptions {
         self.init()
         nodes = Int(try record.number("nodes", 1...15))
         clients = Int(try record.number("clients", 1...64))
-        workersPerClient = Int(try record.optionalNumber("workers_per_client", 1...26) ?? 1)
-        resources = Int(try record.optionalNumber("resources", 1...26) ?? 1)
+        workersPerClient = Int(
+            try record.optionalNumber(
+                "workers_per_client", 1...(record.has("load") ? Int64(Load.concurrencyLimit) : 26)) ?? 1)
+        resources = Int(try record.optionalNumber("resources", 1...Int64(Load.lockLimit)) ?? 1)
         if record.has("persistence") { persistence = try record.word("persistence", "persistence") }
         func set(_ value: inout Int64, _ key: String, atLeast least: Int64 = 0) throws(ScheduleError) {
             guard let time = try record.optionalTime(key) else { return }
@@ -78,7 +80,7 @@ extension SimulationOptions {
         try set(&jitter, "jitter_us")
         try set(&hold, "hold_us", atLeast: 1_000)
         try set(&checkToWrite, "check_to_write_us", atLeast: 1_000)
-        visitsFirst = try record.optionalBool("visits_first") ?? false
+        if record.has("load") { load = try Load(json: try record.value("load")) }
         try set(&think, "think_us")
         try set(&wait, "wait_us")
         try set(&wallSkew, "wall_skew_us")
@@ -111,7 +113,7 @@ extension SimulationOptions {
             rollout = try Rollout(json: try record.value("rollout"), self)
         }
         if record.has("uses") {
-            for word in try record.array("uses", atMost: resources) {
+            for word in try record.array("uses", atMost: min(resources, UInt32.bitWidth)) {
                 let use = try JSONRecord(.record(["use": word]), "a use", keys: ["use"])
                 uses.append(try use.word("use", "use of a resource"))
             }
@@ -140,7 +142,7 @@ extension SimulationOptions {
         "shows_replicas",
         "process_lifetime_us", "delay_us", "jitter_us",
         "two_sites", "self_extending_per_mille", "cancelled_per_mille", "hold_us", "check_to_write_us",
-        "visits_first", "think_us", "wait_us",
+        "load", "think_us", "wait_us",
         "node_rates_ppb", "client_rates_ppb", "fenced_clients", "late_writes_per_mille", "wall_skew_us", "views",
         "rollout", "client_settings", "log_time_us", "maximum_hold_per_mille", "maximum_attempts_per_mille",
         "other_extensions_per_mille", "bodies_per_mille", "uses", "permits", "lying_queues", "in_flight_limit",

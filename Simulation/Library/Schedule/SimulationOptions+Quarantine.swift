@@ -19,8 +19,8 @@ extension SimulationOptions {
     package var quarantineLength: Int64 { quarantine < 0 ? coveringQuarantine : quarantine }
 
     var recoveryLength: Int64 {
-        guard toleratesAmnesia else { return ttl }
-        return recovery > 0 ? recovery : coveringQuarantine
+        guard recovery == 0 else { return recovery }
+        return toleratesAmnesia ? coveringQuarantine : ttl
     }
 
     package func quarantineTimes(of client: Int) -> QuarantineTimes {

@@ -92,9 +92,8 @@ package struct SimulationOptions: Hashable, Sendable {
     package var hold = milliseconds(2_000)
     /// The longest time between a worker's check of its lease and its write.
     package var checkToWrite = milliseconds(1) / 10
-    /// Whether holders access the resource before they work. They read it, and show their fencing token if they have
-    /// one.
-    package var visitsFirst = false
+    /// The workload that a user has described; nil for random workers, or a script.
+    package var load: Load?
     /// The longest pause of a worker between two locks.
     package var think = milliseconds(500)
     /// The longest time for which a worker waits for a lock.

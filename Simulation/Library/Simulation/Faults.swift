@@ -113,12 +113,14 @@ extension Faults {
     private func end(
         _ fault: Fault, client: Int, _ clients: inout Clients, _ network: inout Network, _ timeline: inout Timeline
     ) {
+        let other = faults.inForce(fault.kind, on: client, at: fault.end)
         switch fault.kind {
         case .clientBreak: clients.breakLock(client, &network, &timeline)
         case .clientPause, .clientSuspend: clients.resume(client, &network, &timeline)
         case .clientStop: clients.startMachine(client, wallIsRightAfter: fault.amount, &network, &timeline)
+        case .clientCrash where other != nil: break
         case .clientCrash, .clientShutdown: clients.restart(client, &network, &timeline)
-        case .clientClockRate: clients.setRate(client, options.clockRate(ofClient: client), &timeline)
+        case .clientClockRate: clients.setRate(client, other?.amount ?? options.clockRate(ofClient: client), &timeline)
         default: break
         }
     }
@@ -132,6 +134,7 @@ extension Faults {
     ) {
         switch fault.kind {
         case .nodeKill: cluster.stop(node, .down, &network, &timeline)
+        case .nodeRestart, .nodeWipe, .nodeSlowFailover: cluster.stop(node, for: fault, &network, &timeline)
         case .nodePowerLoss: cluster.stop(node, .dark, &network, &timeline)
         case .nodePause:
             cluster.nodes[node].pauses += 1
@@ -173,7 +176,8 @@ extension Faults {
         _ fault: Fault, node: Int, _ network: inout Network, _ cluster: inout Cluster, _ timeline: inout Timeline
     ) {
         switch fault.kind {
-        case .nodeKill, .nodePowerLoss: cluster.restart(node, after: fault.kind, &network, &timeline)
+        case .nodeKill, .nodePowerLoss, .nodeRestart, .nodeWipe, .nodeSlowFailover:
+            cluster.restart(node, after: fault.kind, &network, &timeline)
         case .nodePause:
             cluster.nodes[node].pauses -= 1
             timeline.record(.nodePaused(node, false))
@@ -192,7 +196,9 @@ extension Faults {
         case .nodeHandshake:
             let defect = handshakeDefect(of: fault)
             cluster.nodes[node].handshakeDefects.removeFirst(where: { $0 == defect })
-        case .nodeClockRate: cluster.setRate(node, options.clockRate(ofNode: node), &timeline)
+        case .nodeClockRate:
+            let other = faults.inForce(fault.kind, on: node, at: fault.end)
+            cluster.setRate(node, other?.amount ?? options.clockRate(ofNode: node), &timeline)
         default: break
         }
     }

@@ -14,8 +14,8 @@ struct ProtectedResource: Sendable {
     mutating func take(_ write: PendingWrite, _ timeline: inout Timeline) {
         timeline.record(
             .writeArrived(
-                grant: write.grant, checkedAt: write.checkedAt, isAccepted: accepts(write.fencingToken, write.resource),
-                isVisit: write.isVisit))
+                grant: write.grant, checkedAt: write.checkedAt, isAccepted: accepts(write.fencingToken, write.resource))
+        )
     }
 
     private mutating func accepts(_ token: Int64?, _ resource: Int) -> Bool {

@@ -1,3 +1,5 @@
+import RedlockPlatform
+
 /// A stream of pseudo-random numbers: SplitMix64 (Steele, Lea, Flood 2014).
 ///
 /// Every entity has its own stream for every purpose, so that the draws of one do not change those of another. If a
@@ -57,6 +59,18 @@ package struct Randomness: RandomNumberGenerator, Sendable {
         let step = below(steps + 1)
         let start = low << step
         return min(high, within(start...(2 * start - 1)))
+    }
+
+    /// The times of independent events from 0 up to `end`. They are whole microseconds, which hides how a platform rounds `log`.
+    mutating func poissonTimes(meanInterval: Int64, until end: Int64) -> [Int64] {
+        var times: [Int64] = []
+        var time: Int64 = 0
+        repeat {
+            let uniform = Double(within(1...1 << 32)) / Double(1 << 32)
+            time += Schedule.microseconds(Int64(-log(uniform) * Double(meanInterval)))
+            times.append(time)
+        } while time < end
+        return times.dropLast()
     }
 
     package mutating func choose<Element>(_ elements: [Element]) -> Element {

@@ -26,7 +26,8 @@ package struct Simulation {
         _ schedule: Schedule, tracing: Bool = false, stopsAtViolation: Bool = true
     ) {
         self.schedule = schedule
-        self.stopsAtViolation = stopsAtViolation
+        // The measurements of a user's workload must cover the whole run.
+        self.stopsAtViolation = stopsAtViolation && schedule.options.load == nil
         stepLimit = schedule.stepLimit
         let mutant = schedule.mutant.flatMap(Mutant.named)
         timeline = Timeline(Checker(schedule, tracing: tracing), tracing: tracing)
@@ -55,7 +56,7 @@ package struct Simulation {
             for client in 1..<schedule.options.clients { timeline.add(.lifetimeOver, client, at: lifetime) }
         }
         timeline.add(.heal, 0, at: schedule.healAt)
-        timeline.add(.end, 0, at: max(schedule.endAt, schedule.lastFaultEnd))
+        timeline.add(.end, 0, at: schedule.options.load?.end ?? max(schedule.endAt, schedule.lastFaultEnd))
     }
 
     /// Runs to the end, and returns the outcome.
@@ -69,7 +70,7 @@ package struct Simulation {
             if stopsAtViolation, timeline.isViolated { timeline.isOver = true }
             if timeline.outcome.events >= stepLimit {
                 clients.endWithoutProgress(
-                    "the run used \(Format.grouped(timeline.outcome.events)) steps, its limit", &timeline)
+                    "the run exceeded its limit of \(Format.grouped(timeline.outcome.events)) steps", &timeline)
             }
         }
         finish()
@@ -111,6 +112,10 @@ package struct Simulation {
 }
 
 extension Schedule {
+    package func simulate() -> Outcome {
+        var simulation = Simulation(self)
+        return simulation.run()
+    }
     /// The most events of a run. Each worker may use ``stepsPerSecond`` with each node in each second of the run. Each
     /// fault adds ``stepsPerFault``, and every run gets ``leastSteps`` in addition.
     ///

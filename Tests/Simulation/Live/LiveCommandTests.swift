@@ -35,7 +35,7 @@ struct LiveCommandTests {
         let report = folder.path + "/report"
         let page = folder.path + "/page"
         let status = try await Self.run(
-            "live --profile tolerated --duration 6s --clients 4 --resources 2 --seed 3 --json \(report) --html \(page)",
+            "live --profile tolerated --duration 6s --clients 4 --locks 2 --seed 3 --json \(report) --html \(page)",
             environment: ["TMPDIR=\(folder.path)"])
         #expect(status == .exited(0))
         #expect(folder.names == ["page", "report"], "servers' folders are gone")
@@ -50,7 +50,7 @@ struct LiveCommandTests {
             try ChildProcess([
                 "env", "TMPDIR=\(folder.path)", Workplace.program, "live", "--profile", "tolerated", "--duration",
                 "10m",
-                "--clients", "3", "--resources", "2",
+                "--clients", "3", "--locks", "2",
             ])
         }
         // Servers start before clients do.

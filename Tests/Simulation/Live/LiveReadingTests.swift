@@ -153,7 +153,7 @@ struct LiveReadingTests {
         }
         let good = story(1, 2).verdict()
         #expect(good.outcome.verdict == .held)
-        #expect(good.fencedWrites == 1)
+        #expect(good.outcome.measurements.fencedWrites == 1)
         let bad = story(2, 1).verdict()
         #expect(bad.outcome.violations.contains { $0.oracle == .fencingOrder })
         #expect(bad.outcome.violations.contains { $0.oracle == .outOfOrderWrite })

@@ -15,7 +15,7 @@ struct ObstacleTests {
         var fault = Fault(kind, at: 0, nodes: [0], clients: [0]).with(amount: 1)
         fault.text = text
         schedule.faults = [fault]
-        #expect(schedule.obstacle?.contains(kind.rawValue) == true)
+        #expect(schedule.obstacle?.contains(fault.sentence) == true)
         #expect(schedule.withoutImpossibleFaults.faults.isEmpty)
     }
 

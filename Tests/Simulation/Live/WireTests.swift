@@ -90,7 +90,8 @@ struct WireTests {
         }
         let orders: [ClientOrder] = [
             .acquire(worker: 1, resource: 2, ttl: 3, wait: 4, autoRenew: true), .extend(worker: 0, ttl: 9),
-            .release(worker: 3), .cancel(worker: 1), .write(worker: 0, delay: 10), .work, .stop, .shutdown,
+            .release(worker: 3), .cancel(worker: 1), .write(worker: 0, delay: 10), .work(client: 1, start: 3), .stop,
+            .shutdown,
         ]
         for order in orders { #expect(ClientOrder(line: order.line) == order) }
         for line in ["", "acquire 1", "work 1", "extend a b", "dance"] { #expect(ClientOrder(line: line) == nil) }

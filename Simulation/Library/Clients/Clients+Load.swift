@@ -1,0 +1,26 @@
+// Workers that follow a ``Load``.
+
+extension Clients {
+    mutating func awaitArrival(_ worker: Int, _ timeline: inout Timeline) {
+        var state = workers[worker]
+        guard let arrival = state.arrivals?.next(at: timeline.now, using: &state.random) else { return }
+        state.resource = arrival.resource
+        workers[worker] = state
+        plan(worker, in: max(arrival.at - timeline.now, 1), &timeline)
+    }
+
+    mutating func step(_ worker: Int, of load: Load, _ network: inout Network, _ timeline: inout Timeline) {
+        let left = workers[worker].holdUntil - timeline.now
+        switch workers[worker].phase {
+        case .thinking:
+            request(
+                worker, workers[worker].resource, ttl: options.ttl, wait: load.wait,
+                autoRenew: options.autoRenewing > 0, RequestLimits(), &network, &timeline)
+        case .held where left > 0 && !workers[worker].isLost:
+            // The last write leaves early enough to arrive before the work ends.
+            checkAndWrite(worker, in: max(min(options.checkToWrite, left - Self.writeTime), 1), &timeline)
+            plan(worker, in: min(options.checkToWrite, left), &timeline)
+        default: endWork(worker, &network, &timeline)
+        }
+    }
+}

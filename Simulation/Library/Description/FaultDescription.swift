@@ -1,0 +1,209 @@
+import RedlockCommandSupport
+
+/// A fault as its user writes it: `TIME VERB node|client WHICH [PARAMETER VALUE]...`. ``FaultSyntax`` has the verbs.
+package struct FaultDescription: Sendable {
+    package static let timings = ["at", "every"]
+    /// The most faults that one line may cause in a run.
+    static let occurrenceLimit = 2_000
+
+    static let options = [
+        Option("at", .text("FAULT"), "a fault, such as '10s kill node 2 for 5s'; repeatable"),
+        Option("every", .text("FAULT"), "a fault that recurs at random; `redlock-sim help faults` lists all"),
+    ]
+
+    /// `at` or `every`.
+    private var timing: String
+    private var time: String
+    private(set) var verb: String
+    /// `node` or `client`.
+    private let subject: String
+    /// The values as they were written, including those of `node` and `client`.
+    private var parameters: [String: String] = [:]
+
+    init(timing: String, text: String) throws {
+        let words = text.replacing("without data", with: "data without").replacing("with data", with: "data with")
+            .split(separator: " ").filter { $0 != "from" }
+            .map { ["nodes": "node", "clients": "client"][$0, default: String($0)] }
+        guard words.count >= 4, words.count.isMultiple(of: 2) else {
+            throw UsageError(
+                "--\(timing) '\(text)' is not a fault; write one like '10s kill node 2 for 5s', and see `redlock-sim help faults`"
+            )
+        }
+        self.timing = timing
+        time = words[0]
+        verb = words[1]
+        subject = words[2]
+        for index in stride(from: 2, to: words.count, by: 2) {
+            guard parameters.updateValue(words[index + 1], forKey: words[index]) == nil else {
+                let hint =
+                    words[index] == subject
+                    ? "; only clients and nodes talk to each other, as in 'partition client 1 from node 4,5'" : ""
+                throw UsageError("--\(timing) '\(text)' has `\(words[index])` twice\(hint)")
+            }
+        }
+    }
+
+    var killsClients: Bool { verb == "kill" && subject == "client" }
+
+    /// The fault as an option of a command.
+    var option: String {
+        let others = parameters.filter { $0.key != subject }.map { key, value in
+            ["node": "from node \(value)", "client": "from client \(value)", "data": "\(value) data"][
+                key, default: "\(key) \(value)"]
+        }
+        let words = [time, verb, subject, parameters[subject, default: ""]] + others.sorted()
+        return "--\(timing) '\(words.joined(separator: " "))'"
+    }
+
+    /// Replaces one part, for an experiment: the time, the verb (`fault`) or a parameter.
+    mutating func set(_ key: String, to value: String) {
+        switch key {
+        case timing: time = value
+        case "fault": verb = value
+        default: parameters[key] = value
+        }
+    }
+
+    /// The syntax of the verb. Throws if the subject or a parameter does not fit it.
+    private func syntax() throws -> (syntax: FaultSyntax, kind: Fault.Kind) {
+        guard let syntax = FaultSyntax.all.first(where: { $0.verb == verb }) else {
+            throw UsageError("\(option): unknown fault '\(verb)'; use \(FaultSyntax.all.map(\.verb).alternatives)")
+        }
+        guard let kind = syntax.kinds[subject] else {
+            throw UsageError(
+                "\(option): \(verb) needs a \(syntax.kinds.keys.sorted().alternatives), as in '\(syntax.example)'")
+        }
+        let known = Set(syntax.parameters.keys).union([subject]).sorted()
+        if let unused = parameters.keys.sorted().first(where: { !known.contains($0) }) {
+            let names = known.map { "`\($0)`" }.alternatives
+            throw UsageError("\(option): \(verb) does not take `\(unused)`, only \(names), as in '\(syntax.example)'")
+        }
+        return (syntax, kind)
+    }
+
+    /// A parameter or its default; nil if this fault has no such parameter.
+    private func value(_ key: String) throws -> SettingValue? {
+        let syntax = try syntax().syntax
+        guard let text = parameters[key] ?? syntax.parameters[key] else { return nil }
+        guard !text.isEmpty else { throw UsageError("\(option): `\(key)` is missing, as in '\(syntax.example)'") }
+        return SettingValue(name: "\(option): `\(key)`", text: text)
+    }
+}
+
+// MARK: - When and where
+
+extension FaultDescription {
+    private var timeValue: SettingValue { SettingValue(name: "\(option): the time", text: time) }
+
+    /// How long a run must be for this fault to end, or to recur five times on average; in nanoseconds.
+    func timeNeeded() throws -> Int64 {
+        guard timing == "at" else { return try 5 * timeValue.time() }
+        return try timeValue.timeRange().upperBound + (value("for")?.time(or: ["forever": 0]) ?? 0)
+    }
+
+    /// Makes the random choices. Each result has one time, and names its nodes and clients.
+    ///
+    /// The times do not depend on the lock or the workload, so all cells of an experiment meet the same faults.
+    func occurrences(
+        in options: SimulationOptions, until end: Int64, seed: UInt64, stream: Int
+    ) throws -> [(at: Int64, fault: FaultDescription)] {
+        // A mistake is refused for every seed, also if the fault never happens.
+        var widest = self
+        widest.time = "0s"
+        widest.parameters = parameters.mapValues { ["any", "each"].contains($0) ? "all" : $0 }
+        _ = try widest.fault(in: options)
+
+        let counts = [(key: "node", count: options.nodes), (key: "client", count: options.clients)]
+        var sources = [self]
+        for (key, count) in counts where parameters[key] == "each" {
+            sources = sources.flatMap { source in (1...count).map { source.with(key, number: Int64($0)) } }
+        }
+        return try sources.enumerated().flatMap { index, source in
+            var random = Randomness(seed: seed, .experiment, stream, index)
+            return try times(until: end, atMost: Self.occurrenceLimit / sources.count, using: &random).map { time in
+                var fault = source
+                fault.timing = "at"
+                fault.time = Format.argument(time)
+                for (key, count) in counts where parameters[key] == "any" {
+                    fault = fault.with(key, number: random.within(1...Int64(count)))
+                }
+                return (time, fault)
+            }
+        }
+    }
+
+    private func with(_ key: String, number: Int64) -> FaultDescription {
+        var fault = self
+        fault.parameters[key] = String(number)
+        return fault
+    }
+
+    private func times(until end: Int64, atMost limit: Int, using random: inout Randomness) throws -> [Int64] {
+        guard timing == "every" else {
+            let range = try timeValue.timeRange()
+            guard range.upperBound < end else {
+                throw UsageError("\(option) is after the end of the run; raise --duration")
+            }
+            let offset = random.within(0...(range.upperBound - range.lowerBound) / Format.millisecond)
+            return [range.lowerBound + offset * Format.millisecond]
+        }
+        let mean = try timeValue.time(atLeast: Format.millisecond)
+        guard end / mean <= limit else {
+            throw UsageError("\(option) causes more than \(Self.occurrenceLimit) faults; lower --duration")
+        }
+        return random.poissonTimes(meanInterval: mean, until: end).map { $0 / Format.millisecond * Format.millisecond }
+    }
+}
+
+// MARK: - What
+
+extension FaultDescription {
+    private enum Data: String, CaseIterable {
+        case with
+        case without
+    }
+
+    /// The fault of a description that has no random choice left.
+    func fault(in options: SimulationOptions) throws -> Fault {
+        let (syntax, kind) = try syntax()
+        var fault = Fault(try value("data")?.choice() == Data.without ? .nodeWipe : kind, at: try timeValue.time())
+        fault.nodes = try indices("node", count: options.nodes)
+        fault.clients = try indices("client", count: options.clients)
+        if let store = fault.nodes.map(options.store).first(where: { !syntax.stores.contains($0) }) {
+            throw UsageError(
+                "\(option): \(verb) applies to \(syntax.stores.map(\.rawValue).alternatives), not to \(store)")
+        }
+        if let length = try value("for")?.time(or: ["forever": Load.forever]) {
+            // Only a fault with a duration has an end.
+            fault.duration = max(length, 1_000)
+        }
+        if let amount = try value("by") ?? value("lag") { fault.amount = try Self.amount(amount, of: kind) }
+        if kind == .nodeMemory {
+            fault.amount = 1_000
+            fault.text = Fault.EvictionPolicy.volatileLRU.rawValue
+        }
+        return fault
+    }
+
+    private static func amount(_ value: SettingValue, of kind: Fault.Kind) throws -> Int64 {
+        switch kind.unit {
+        case .partsPerBillion: try value.percentage(in: -90...100, of: 1e9)
+        case .perMille: try value.percentage(in: 0...90, of: 1_000)
+        default: try value.time(atLeast: kind.mayBeNegative ? -SettingValue.longestTime : 0)
+        }
+    }
+
+    /// Reads `all`, or a list such as `1,3-5`. The result counts from 0.
+    private func indices(_ key: String, count: Int) throws -> [Int] {
+        guard let value = try value(key) else { return [] }
+        guard value.text != "all" else { return Array(0..<count) }
+        let numbers = try value.parts(separatedBy: ",").flatMap { part in
+            let ends = try? part.parts(separatedBy: "-").map { try $0.integer(in: 1...count) }
+            guard let first = ends?.min(), let last = ends?.max() else {
+                throw value.error(expected: "all, any, each, or numbers from 1 to \(count) (--\(key)s)")
+            }
+            return first...last
+        }
+        return Set(numbers).sorted().map { $0 - 1 }
+    }
+}

@@ -1,0 +1,85 @@
+import RedlockCommandSupport
+
+extension Load {
+    static let options = [
+        Option(
+            "workload", .choice("KIND", Kind.allCases.map(\.rawValue)),
+            "requests, job or leader (job; with --rate, requests). Without a rate, client 1 holds the lock first, "
+                + "and the others wait"),
+        Option(
+            "rate", .text("N/TIME"),
+            "of all clients together. Requests arrive at random (10/s); jobs are due regularly, as with 1/5m "
+                + "(one after the other)"),
+        Option(
+            "work", .text("TIME"),
+            "time under the lock, or a range such as 10ms..2s (requests 50ms, job 1m, leader forever)"),
+        Option(
+            "wait", .text("TIME"),
+            "how long to wait for a holder; a quarantine does not count (requests 0s, otherwise forever)"),
+        Option("locks", .text("N"), "names that requests choose from, at most \(lockLimit) (1000)"),
+        Option(
+            "duration", .text("TIME"),
+            "length of the run (enough for the faults, and then for a TTL and a quarantine or for the work)"),
+    ]
+
+    static let lockLimit = 10_000
+    /// The most requests of a run, and the most that may be open at once.
+    static let requestLimit: Int64 = 1_000_000
+    static let concurrencyLimit = 10_000
+}
+
+extension RunDescription {
+    /// Whether the user has described a workload or a fault.
+    package var describesEvents: Bool { !faults.isEmpty || Load.options.contains { settings[$0.name] != nil } }
+
+    func applyWorkload(to options: inout SimulationOptions) throws {
+        let load = try load()
+        options.load = load
+        options.hold = load.work.upperBound
+        options.workersPerClient = try workersPerClient(for: load, options: options)
+        options.checkToWrite = Schedule.microseconds(min(Load.longestStep, options.ttl / 20))
+        guard load.kind == .requests else {
+            try refuse(["locks"], because: "a \(load.kind) has one lock; use --workload requests")
+            // A fixed quarantine treats jobs like requests.
+            options.jobClients = settings["quarantine", default: "auto"] == "auto" ? options.clients : 0
+            return
+        }
+        options.resources = try value("locks", default: "1000").integer(in: 1...Load.lockLimit)
+    }
+
+    private func load() throws -> Load {
+        let forever = ["forever": Load.forever]
+        let kind: Load.Kind = try value("workload", default: settings["rate"] == nil ? "job" : "requests").choice()
+        let defaults: (rate: String?, work: String, wait: String) =
+            switch kind {
+            case .requests: ("10/s", "50ms", "0s")
+            case .job: (nil, "1m", "forever")
+            case .leader: (nil, "forever", "forever")
+            }
+        if kind == .leader { try refuse(["rate", "wait"], because: "a leader always waits for its lock") }
+        let load = Load(
+            kind: kind,
+            interval: try (settings["rate"] ?? defaults.rate).map { try value("rate", default: $0).interval() },
+            work: try value("work", default: defaults.work).timeRange(atLeast: Clients.writeTime, or: forever),
+            wait: try value("wait", default: defaults.wait).time(or: forever), end: try duration())
+        if let interval = load.interval, load.end / interval > Load.requestLimit {
+            throw UsageError("the run has more than \(Load.requestLimit) requests; lower --rate or --duration")
+        }
+        return load
+    }
+
+    /// Enough workers that a request practically never finds its own busy: the mean by Little's law, and five standard deviations.
+    private func workersPerClient(for load: Load, options: SimulationOptions) throws -> Int {
+        guard let interval = load.interval else { return 1 }
+        let quarantine = load.kind == .requests ? options.quarantine : options.recovery
+        let longest = load.wait + load.work.upperBound + options.connectTimeout + quarantine + 2 * options.nodeTimeout
+        let mean = Double(min(longest, load.end)) / Double(interval)
+        let workers = Int(mean + 5 * mean.squareRoot())
+        guard workers < Load.concurrencyLimit else {
+            throw UsageError(
+                "more than \(Load.concurrencyLimit) requests could be open at once; lower --rate, --wait or --work")
+        }
+        // While clients are killed, a single one may get all requests.
+        return workers / (faults.contains(where: \.killsClients) ? 1 : options.clients) + 1
+    }
+}

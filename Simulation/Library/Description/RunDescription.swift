@@ -1,0 +1,175 @@
+package import RedlockCommandSupport
+
+/// A run as its user describes it: lines of a name and a value, from options or from a file.
+///
+/// A line is a ``RunSetting``, or a ``FaultDescription`` under `at` or `every`. The rule: *every line is applied or refused.* A
+/// description decides its ``Schedule`` completely, so ``command(_:)`` reproduces the run. Sweeps and experiments only replace
+/// lines.
+package struct RunDescription: Sendable {
+    package typealias Line = (name: String, value: String)
+
+    /// The values by name, as they were written.
+    package var settings: [String: String] = [:]
+    package var faults: [FaultDescription] = []
+
+    package init(_ lines: [Line]) throws {
+        for line in lines {
+            if FaultDescription.timings.contains(line.name) {
+                faults.append(try FaultDescription(timing: line.name, text: line.value))
+            } else if !RunSetting.names.contains(line.name) {
+                throw UsageError("unknown setting '\(line.name)'; use \(Self.options.map(\.name).alternatives)")
+            } else if settings.updateValue(line.value, forKey: line.name) != nil {
+                throw UsageError("--\(line.name) is given twice")
+            }
+        }
+    }
+
+    /// The lines as options of a command.
+    package static let options =
+        RunSetting.deployment.map(\.option).under("Deployment") + RunSetting.lock.map(\.option).under("Lock")
+        + Load.options.under("Workload") + FaultDescription.options.under("Faults")
+        + RunSetting.randomness.under("Randomness")
+
+    package func setting(_ name: String, to value: String?) -> RunDescription {
+        var description = self
+        description.settings[name] = value
+        return description
+    }
+
+    /// The command line that runs this description.
+    package func command(_ subcommand: String = "run") -> String {
+        let options = RunSetting.names.compactMap { name in
+            settings[name].map { name == "fencing" ? ($0 == "on" ? "--fencing" : "") : "--\(name) \($0)" }
+        }
+        return (["redlock-sim", subcommand] + options.filter { !$0.isEmpty } + faults.map(\.option))
+            .joined(separator: " ")
+    }
+
+    package func value(_ name: String, default fallback: String) -> SettingValue {
+        SettingValue(name: "--\(name)", text: settings[name, default: fallback])
+    }
+
+    package func seed() throws -> UInt64 { UInt64(try value("seed", default: "1").integer(in: 0...Int.max / 2)) }
+
+    /// Throws if one of these settings is given.
+    package func refuse(_ names: [String], because reason: String) throws {
+        guard let name = names.first(where: settings.keys.contains) else { return }
+        throw UsageError("--\(name) cannot be used: \(reason)")
+    }
+}
+
+// MARK: - The schedule
+
+extension RunDescription {
+    package func schedule() throws -> Schedule {
+        guard settings["profile"] == nil else { return try randomSchedule() }
+        try refuse(["mutant"], because: "it needs --profile")
+        var schedule = Schedule(seed: try seed())
+        schedule.options = try simulationOptions()
+        schedule.endAt = try duration()
+        schedule.healAt = schedule.endAt
+        schedule.faults = try withFixedFaults().faults.map { try $0.fault(in: schedule.options) }
+        try Self.refuseRevivals(in: schedule.faults)
+        return schedule
+    }
+
+    /// `kill` without an end, and `restart` later, reads as one outage. But the first fault would outlast the second.
+    private static func refuseRevivals(in faults: [Fault]) throws {
+        var dead: Set<Int> = []
+        for fault in faults where fault.kind.stopsNode {
+            if [.nodeRestart, .nodeWipe, .nodeSlowFailover].contains(fault.kind),
+                let node = fault.nodes.first(where: dead.contains)
+            {
+                throw UsageError(
+                    "\(node: node) is down forever before \"\(fault.sentence)\"; end the first fault with `for`")
+            }
+            if fault.duration == Load.forever { dead.formUnion(fault.nodes) }
+        }
+    }
+
+    /// The same run with a line for each single fault. Removing such a line changes nothing else.
+    func withFixedFaults() throws -> RunDescription {
+        let options = try simulationOptions()
+        let end = try duration()
+        let occurrences = try faults.enumerated().flatMap { index, fault in
+            try fault.occurrences(in: options, until: end, seed: try seed(), stream: index)
+        }
+        var description = setting("duration", to: Format.argument(end))
+        description.faults = occurrences.sorted { $0.at < $1.at }.map(\.fault)
+        return description
+    }
+
+    /// The deployment and the lock.
+    private func configuration() throws -> SimulationOptions {
+        var options = SimulationOptions.libraryDefaults
+        for setting in RunSetting.all {
+            try setting.apply(SettingValue(name: setting.name, text: setting.defaultValue), &options)
+        }
+        try applySettings(to: &options)
+        return options
+    }
+
+    private func simulationOptions() throws -> SimulationOptions {
+        var options = try configuration()
+        try applyWorkload(to: &options)
+        return options
+    }
+
+    /// The length of the run in nanoseconds. By default, every fault happens and the lock has the time to recover from it.
+    package func duration() throws -> Int64 {
+        guard settings["duration"] == nil else {
+            return try value("duration", default: "").time(atLeast: Format.second)
+        }
+        let options = try configuration()
+        let work = try value("work", default: "1m").timeRange(or: ["forever": 0]).upperBound
+        let requests = try 5 * value("rate", default: "1/s").interval()
+        let aftermath = max(options.ttl + options.recovery, work) + 4 * Format.second
+        let needed = try max(faults.map { try $0.timeNeeded() }.reduce(0, max) + aftermath, requests)
+        return min(needed, SettingValue.longestTime)
+    }
+
+    /// Applies the settings of the deployment and of the lock.
+    package func applySettings(to options: inout SimulationOptions) throws {
+        for setting in RunSetting.all where settings[setting.name] != nil {
+            try setting.apply(value(setting.name, default: setting.defaultValue), &options)
+            // The own settings of a random client would override it.
+            options.clientSettings = []
+        }
+        guard options.stores.count <= options.nodes else {
+            throw UsageError("--store names \(options.stores.count) nodes, but --nodes is \(options.nodes)")
+        }
+        guard options.ttl >= options.shortestRequest else { throw UsageError("etcd needs a --ttl of at least 5s") }
+        if !options.has(.redis) { try refuse(["persistence"], because: "it applies to Redis nodes only") }
+    }
+}
+
+// MARK: - Profiles
+
+extension RunDescription {
+    /// The profile that draws the workload, the faults and all settings that are not given.
+    package func profile() throws -> Profile {
+        guard faults.isEmpty else { throw UsageError("--at and --every cannot be used: --profile draws the faults") }
+        try refuse(Load.options.map(\.name), because: "--profile draws the workload")
+        return try value("profile", default: Profile.tolerated.rawValue).choice()
+    }
+
+    private func randomSchedule() throws -> Schedule {
+        var schedule = try Schedule(random: seed(), profile()) { options in
+            try applySettings(to: &options)
+            options.leaveTimeForRoundTrips()
+        }
+        settings["mutant"].flatMap(Mutant.named)?.workload(&schedule)
+        schedule.mutant = settings["mutant"]
+        try requireSettings(in: schedule)
+        return schedule
+    }
+
+    /// Throws if a profile or a mutant has overridden a given setting.
+    package func requireSettings(in schedule: Schedule) throws {
+        var options = schedule.options
+        try applySettings(to: &options)
+        guard options != schedule.options else { return }
+        let given = RunSetting.all.map(\.name).filter(settings.keys.contains).map { "--\($0)" }
+        throw UsageError("this profile or mutant needs its own value for \(given.alternatives); remove that option")
+    }
+}

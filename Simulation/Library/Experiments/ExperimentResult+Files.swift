@@ -1,0 +1,67 @@
+// The folder of an experiment: results.csv, a chart for each column, a timeline for each failing cell, and index.html.
+
+extension ExperimentResult {
+    package typealias File = (name: String, text: String)
+
+    /// All files but the timelines.
+    package var files: [File] { [("results.csv", csv), ("index.html", index)] + charts }
+
+    /// Shrinks the example of a cell, and draws it; nil if nothing went wrong there.
+    package func timeline(of row: Row) throws -> File? {
+        try row.example.map { example in
+            let description = try experiment.shrunkRun(example.run, showing: example.symptom)
+            var simulation = Simulation(try description.schedule(), tracing: true)
+            let outcome = simulation.run()
+            let report = RunReport(simulation.schedule, outcome, simulation.trace, command: description.command())
+            return (timelineName(ofRun: example.run), report.html)
+        }
+    }
+
+    private func timelineName(ofRun number: Int) -> String { "timeline-\(number / experiment.seeds + 1).html" }
+
+    private var charts: [File] {
+        let shares = Self.symptoms.prefix(3).map { symptom in
+            chart(symptom.column, title: "runs with \(symptom.title), %", limit: 100) {
+                Estimate(count: $0.count(symptom), of: $0.samples.count)
+            }
+        }
+        return shares
+            + Metric.all.filter(isMeasured).map { metric in
+                chart(metric.column, title: "\(metric.title), \(metric.unit)", limit: metric.limit) { $0.mean(metric) }
+            }
+    }
+
+    /// The first axis runs to the right, and each value of the second one is a line.
+    private func chart(_ name: String, title: String, limit: Double, value: (Row) -> Estimate?) -> File {
+        let axes = experiment.axes.enumerated().map { index, axis in
+            Plot.Axis(
+                name: axis.name, labels: axis.values,
+                defaults: axis.values.filter { experiment.isDefault($0, onAxis: index) })
+        }
+        let padded = axes + [Plot.Axis(), Plot.Axis()]
+        let plot = Plot(title: title, limit: limit, horizontal: padded[0], series: padded[1], values: rows.map(value))
+        return (name + ".svg", plot.svg)
+    }
+
+    private var index: String {
+        let options = experiment.axes.map { " --vary \($0.name)=\($0.values.joined(separator: ","))" }.joined()
+        let command = "\(experiment.base.command("experiment"))\(options) --seeds \(experiment.seeds)"
+        let body = zip(table.dropFirst(), rows).map { cells, row in
+            let link = row.example.map { "<a href=\"\(timelineName(ofRun: $0.run))\">\($0.symptom.title)</a>" }
+            return "<tr>\(Markup.elements("td", cells))<td>\(link ?? "")</td></tr>"
+        }
+        return Markup.page(
+            title: "Experiment",
+            body: """
+                <pre>\(Markup.escaped(command))</pre>
+                <pre class="help">\(Markup.escaped(experiment.setup.joined(separator: "\n")))</pre>
+                <table><tr>\(Markup.elements("th", table[0] + ["timeline"]))</tr>
+                \(body.joined(separator: "\n"))
+                </table>
+                <p>\(Markup.escaped(caption))</p>
+                <p class="help">A timeline shows one run of its row, reduced to the faults that matter. The bars in the charts are
+                95 % confidence intervals. <a href="results.csv">results.csv</a> has all figures.</p>
+                \(charts.map { "<img src=\"\($0.name)\" alt=\"\($0.name.dropLast(4))\">" }.joined(separator: "\n"))
+                """)
+    }
+}

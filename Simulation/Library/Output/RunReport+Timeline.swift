@@ -1,0 +1,135 @@
+internal import RedlockJSON
+
+// A run as a web page. This file turns the trace into spans, and the script of TimelineScript.swift draws them.
+
+extension RunReport {
+    /// Something that lasts for a time on one lane; an event has no length.
+    struct Span {
+        /// Decides how it is drawn.
+        let kind: String
+        /// `node 2`, `client 1`, or `faults`.
+        let lane: String
+        let from: Int64
+        var to: Int64
+        var text: String
+        /// The client whose colour it has, and its lock; -1 for none.
+        var client = -1
+        var resource = -1
+    }
+
+    /// The most leases, keys and events on a page, which a browser still draws quickly.
+    static let spanLimit = 20_000
+
+    package var html: String {
+        let spans = traceSpans
+        let focus = outcome.headline?.at ?? outcome.firstLoss?.at ?? schedule.faults.first?.at ?? 0
+        let nearest = spans.sorted { max($0.from - focus, focus - $0.to) < max($1.from - focus, focus - $1.to) }
+            .prefix(Self.spanLimit)
+        let note =
+            spans.count > Self.spanLimit
+            ? "<b>This run is long, so leases and keys are drawn only around \(Format.seconds(focus)).</b>" : ""
+        let data = JSON.record([
+            "end": .number(outcome.duration / 1_000),
+            "locks": .array((0..<schedule.options.resources).map { .string("lock \(Format.letter($0))") }),
+            "lanes": .array(
+                (0..<schedule.options.clients).map { .string("\(client: $0)") }
+                    + (0..<schedule.options.nodes).map { .string("\(node: $0)") }),
+            "spans": .array((faultSpans + nearest).sorted { $0.from < $1.from }.map(\.json)),
+        ])
+        return Markup.page(
+            title: headline,
+            body: """
+                <table>\(table.map { "<tr>\(Markup.elements("td", $0))</tr>" }.joined())</table>
+                \(Markup.elements("p", incidents + [verdict]))
+                <h2>Timeline</h2>
+                <p class="help">A client's bar is its lease, and a node's bar is the key of the client with the same colour.
+                Point at anything for details, and drag to zoom. \(note)</p>
+                <p><button id="in">Zoom in</button> <button id="out">Zoom out</button> <button id="earlier">Earlier</button>
+                <button id="later">Later</button> <select id="lock" aria-label="lock"></select></p>
+                <div id="timeline" role="img" aria-label="the timeline; the list below has the same events"></div>
+                <details><summary>The events in view, as a list</summary><table id="events"></table></details>
+                <h2>The run</h2>
+                \(Markup.elements("p", Explanation.setup(of: schedule)))
+                <pre>\(Markup.escaped(command))</pre>
+                <style>\(TimelineScript.style)</style>
+                <script type="application/json" id="data">\(data.text.replacing("<", with: "\\u003c"))</script>
+                <script>\(TimelineScript.source)</script>
+                """)
+    }
+
+    /// A label for each fault, a shade on each lane that it affects, and the overlaps.
+    private var faultSpans: [Span] {
+        let faults = schedule.faults.flatMap { fault in
+            let lanes = fault.nodes.map { "\(node: $0)" } + fault.clients.map { "\(client: $0)" }
+            return [Span(kind: "fault", lane: "faults", from: fault.at, to: fault.end, text: fault.sentence)]
+                + lanes.map { Span(kind: "shade", lane: $0, from: fault.at, to: fault.end, text: fault.sentence) }
+        }
+        return faults
+            + outcome.measurements.overlaps.map {
+                Span(kind: "overlap", lane: "faults", from: $0.lowerBound, to: $0.upperBound, text: "two holders")
+            }
+    }
+
+    var traceSpans: [Span] {
+        let events = trace.filter { [.loss, .failure, .staleWrite, .fencedWrite].contains($0.kind) }.map {
+            Span(
+                kind: $0.kind.rawValue, lane: "\(client: $0.client)", from: $0.at, to: $0.at, text: $0.text,
+                resource: $0.resource)
+        }
+        let owners = Dictionary(trace.filter { $0.kind == .attempt }.map { ($0.attempt, $0.client) }) { first, _ in
+            first
+        }
+        let keys = Self.spans(of: trace.filter { $0.kind == .key }, by: { [$0.node, $0.resource] }) { record in
+            owners[record.attempt].map { client in
+                Span(
+                    kind: "key", lane: "\(node: record.node)", from: record.at, to: record.value,
+                    text: "key of \(client: client)", client: client, resource: record.resource)
+            }
+        }
+        let leases = Self.spans(of: trace.filter { [.hold, .holdEnd].contains($0.kind) }, by: { [$0.worker] }) {
+            record in
+            guard record.kind == .hold else { return nil }
+            return Span(
+                kind: "lease", lane: "\(client: record.client)", from: record.at, to: record.value,
+                text: "holds lock \(Format.letter(record.resource))", client: record.client, resource: record.resource)
+        }
+        let quarantines = Self.spans(of: trace.filter { $0.kind == .quarantine }, by: { [$0.node] }) {
+            Span(
+                kind: "quarantine", lane: "\(node: $0.node)", from: $0.at, to: $0.value, text: "quarantine: \($0.text)")
+        }
+        return keys + leases + quarantines + events
+    }
+
+    /// Each record says what is true of its subject from now on, until the end of its span. It cuts the subject's last span short,
+    /// or continues it if both say the same.
+    private static func spans(
+        of records: [TraceRecord], by subject: (TraceRecord) -> [Int], span: (TraceRecord) -> Span?
+    ) -> [Span] {
+        var spans: [Span] = []
+        var latest: [[Int]: Int] = [:]
+        for record in records {
+            let next = span(record)
+            if let index = latest[subject(record)], spans[index].to > record.at {
+                spans[index].to = record.at
+                if let next, next.text == spans[index].text {
+                    spans[index].to = next.to
+                    continue
+                }
+            }
+            guard let next else { continue }
+            latest[subject(record)] = spans.count
+            spans.append(next)
+        }
+        return spans
+    }
+}
+
+extension RunReport.Span {
+    /// With times in microseconds.
+    fileprivate var json: JSON {
+        .record([
+            "kind": .string(kind), "lane": .string(lane), "from": .number(from / 1_000), "to": .number(to / 1_000),
+            "text": .string(text), "client": JSON(client), "lock": JSON(resource),
+        ])
+    }
+}

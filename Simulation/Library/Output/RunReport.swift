@@ -1,0 +1,126 @@
+import RedlockCommandSupport
+package import RedlockJSON
+
+/// The result of one run, simulated or real. It says what happened before it says whose fault that is.
+package struct RunReport: Sendable {
+    package let schedule: Schedule
+    package let outcome: Outcome
+    package let trace: [TraceRecord]
+    /// The command line that repeats the run.
+    let command: String
+
+    package init(_ schedule: Schedule, _ outcome: Outcome, _ trace: [TraceRecord], command: String) {
+        self.schedule = schedule
+        self.outcome = outcome
+        self.trace = trace
+        self.command = command
+    }
+
+    private var measured: Measurements { outcome.measurements }
+
+    /// The worst thing that happened, as a title.
+    package var headline: String {
+        let waits = schedule.options.load.map { $0.wait > 0 } == true
+        let findings = [
+            (!measured.overlaps.isEmpty, "two clients held the lock for \(Format.measured(measured.overlapTime))"),
+            (measured.staleWrites > 0, "the resource accepted \(Format.count(measured.staleWrites, "stale write"))"),
+            (measured.lostLocks > 0, "\(Format.count(measured.lostLocks, holder)) lost the lock"),
+            (measured.failedRequests > 0, "\(Format.count(measured.failedRequests, "request")) failed"),
+            (measured.longestWithoutGrant >= Format.second, "no lock was granted for \(outage)"),
+            (
+                waits && measured.declinedRequests > 0,
+                "\(Format.count(measured.declinedRequests, "request")) timed out behind a holder"
+            ),
+            (measured.requests == 0, "no client made a request"),
+        ].filter(\.0).map(\.1)
+        return findings.isEmpty
+            ? "No second holder, no lost lock and no failed request"
+            : findings.joined(separator: "; ").capitalizedSentence
+    }
+
+    private var outage: String {
+        Format.measured(measured.longestWithoutGrant) + (measured.outage.isUnfinished ? ", until the run ended" : "")
+    }
+
+    private var holder: String {
+        schedule.options.load.flatMap { [.job: "job", .leader: "leader"][$0.kind] } ?? "holder"
+    }
+
+    /// The measurements, as rows of a name and a value.
+    var table: [[String]] {
+        func note(_ text: String, if count: Int) -> String { count > 0 ? " (\(text))" : "" }
+        let latencies = [("median", 50), ("p99", 99), ("longest", 100)].compactMap { name, percentile in
+            measured.latency(percentile: percentile).map { "\(name) \(Format.measured($0))" }
+        }
+        return [
+            [
+                "two holders",
+                Format.count(measured.overlaps.count, "time")
+                    + note("\(Format.measured(measured.overlapTime)) in all", if: measured.overlaps.count),
+            ],
+            [
+                "stale writes",
+                "\(measured.staleWrites)" + note("fencing refused \(measured.fencedWrites)", if: measured.fencedWrites),
+            ],
+            ["\(holder)s stopped", "\(measured.lostLocks) of \(Format.grouped(measured.latencies.count))"],
+            ["requests failed", "\(Format.grouped(measured.failedRequests)) of \(Format.grouped(measured.requests))"],
+            [
+                "other requests",
+                "\(Format.grouped(measured.latencies.count)) granted, \(Format.grouped(measured.declinedRequests)) found the lock "
+                    + "taken, \(Format.grouped(measured.unansweredRequests)) left waiting",
+            ],
+            ["longest without a grant", outage],
+            ["time to acquire", latencies.isEmpty ? "no grant" : latencies.joined(separator: ", ")],
+        ]
+    }
+
+    /// The first loss and the worst violation, as sentences.
+    var incidents: [String] {
+        let loss = outcome.firstLoss.map { ($0.at, "\(client: $0.client) lost its lock: \($0.text)") }
+        return [loss, outcome.headline.map { ($0.at, $0.message) }].compactMap { $0 }.sorted { $0.0 < $1.0 }
+            .map { "At \(Format.seconds($0)), \($1)." }
+    }
+
+    /// A bug, or outside the guarantee, and why.
+    package var verdict: String {
+        guard let violation = outcome.headline else {
+            return "Within the guarantee: the lock never had a second holder."
+        }
+        guard let breach = violation.violatedAssumption else {
+            return
+                "A bug: the check \(violation.oracle.rawValue) failed, although all assumptions of the guarantee held."
+        }
+        return "Outside the guarantee: \(breach.assumption.breachDescription)"
+    }
+
+    /// The lines between the headline and the verdict.
+    package var details: [String] {
+        Columns.aligned(table, left: 2).map { "  " + $0 } + [""] + incidents.flatMap { Page.wrapped($0) }
+    }
+
+    package var json: JSON {
+        func time(_ nanoseconds: Int64) -> JSON { .number(nanoseconds / 1_000) }
+        let violations = outcome.violations.map { violation in
+            JSON.record([
+                "oracle": .string(violation.oracle.rawValue), "at_us": time(violation.at),
+                "message": .string(violation.message),
+                "broken_assumption": violation.violatedAssumption.map { .string($0.assumption.rawValue) },
+            ])
+        }
+        return .record([
+            "schema": "redlock-sim/run", "version": 2, "command": .string(command),
+            "overlaps": JSON(measured.overlaps.count), "overlap_us": time(measured.overlapTime),
+            "stale_writes": JSON(measured.staleWrites), "lost_locks": JSON(measured.lostLocks),
+            "requests": JSON(measured.requests), "grants": JSON(outcome.grants),
+            "failed_requests": JSON(measured.failedRequests),
+            "declined_requests": JSON(measured.declinedRequests),
+            "longest_without_grant_us": time(measured.longestWithoutGrant),
+            "latency_p50_us": measured.latency(percentile: 50).map(time),
+            "latency_p99_us": measured.latency(percentile: 99).map(time),
+            "verdict": .string(outcome.verdict.rawValue), "violations": .array(violations),
+            "grants_per_client": .array(outcome.grantsPerClient.map { JSON($0) }), "attempts": JSON(outcome.attempts),
+            "renewals": JSON(outcome.extensions), "events": JSON(outcome.events), "duration_us": time(outcome.duration),
+            "least_margin": outcome.leastMargin.map { JSON($0) }, "hash": .string(String(outcome.hash, radix: 16)),
+        ])
+    }
+}

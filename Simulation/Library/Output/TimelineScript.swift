@@ -1,0 +1,122 @@
+/// Draws the spans of a ``RunReport`` in a browser.
+enum TimelineScript {
+    static let style = """
+        #timeline { user-select: none; cursor: crosshair; overflow-x: auto; }
+        text { fill: var(--ink); font: 12px system-ui, sans-serif; }
+        .inside { fill: #000; font-size: 11px; pointer-events: none; }
+        .grid { stroke: var(--faint); }
+        .shade { fill: #888; opacity: .3; }
+        .fault { fill: var(--soft); }
+        .quarantine { fill: #f2cf4a; }
+        .overlap { fill: var(--bad); opacity: .25; }
+        .bad { fill: var(--bad); font-weight: 700; }
+        """
+
+    static let source = #"""
+        "use strict";
+        const element = id => document.getElementById(id);
+        const data = JSON.parse(element("data").textContent);
+        const escaped = text => text.replace(/[&<>]/g, character => `&#${character.charCodeAt(0)};`);
+        const seconds = time => `${+(time / 1e6).toFixed(3)} s`;
+        const period = span => [...new Set([span.from, Math.min(span.to, data.end)].map(seconds))].join(" to ");
+        const hues = [210, 130, 290, 25, 175, 330, 85, 250];
+        const symbols = {
+          "loss": ["✖", "told of the loss"], "failure": ["|", "request failed"],
+          "stale-write": ["▼", "stale write"], "fenced-write": ["▽", "write refused by fencing"],
+        };
+        const left = 70, laneHeight = 42, rowHeight = 22, letterWidth = 7, listLimit = 2000;
+        let view = {from: 0, to: data.end}, right = 0, dragStart = 0;
+
+        const x = time => left + Math.min(Math.max((time - view.from) / (view.to - view.from), 0), 1) * (right - left);
+        const title = span => `<title>${period(span)}: ${escaped(span.text)}</title>`;
+
+        function bar(span, y, height) {
+          const width = Math.max(x(span.to) - x(span.from), 1.5), hue = hues[Math.max(span.client, 0) % hues.length];
+          return `<rect class="${span.kind}" x="${x(span.from)}" y="${y}" width="${width}" height="${height}"
+            fill="hsl(${hue} 70% 70%)">${title(span)}</rect>`;
+        }
+
+        function labelledBar(span, y, height) {
+          const fits = text => text.length * letterWidth <= x(span.to) - x(span.from);
+          const text = [span.text, span.text.split(":")[0]].filter(fits).slice(0, 1).join("");
+          return bar(span, y, height) + `<text class="inside" x="${x(span.from) + 4}" y="${y + height / 2 + 4}">${escaped(text)}</text>`;
+        }
+
+        // Each fault takes the first row in which its bar and its label have room.
+        function labels(spans) {
+          const rowEnds = [];
+          const svg = spans.map(span => {
+            const text = `${seconds(span.from)}: ${span.text}`, width = text.length * letterWidth;
+            const start = Math.max(0, Math.min(x(span.from), right - width));
+            const row = [...rowEnds, 0].findIndex(end => end <= start), y = row * rowHeight + 14;
+            rowEnds[row] = Math.max(start + width, x(span.to)) + 8;
+            const style = {fault: "label", overlap: "label bad"}[span.kind];
+            return `<text class="${style}" x="${start}" y="${y}">${escaped(text)}</text>` + bar(span, y + 3, 4);
+          });
+          return {svg: svg.join(""), height: rowEnds.length * rowHeight + 6};
+        }
+
+        function grid(top, bottom) {
+          const steps = [1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11].flatMap(power => [power, 2 * power, 5 * power]);
+          const step = steps.find(step => (view.to - view.from) / step <= (right - left) / 70);
+          let svg = "";
+          for (let time = Math.ceil(view.from / step) * step; time <= view.to; time += step) {
+            svg += `<line class="grid" x1="${x(time)}" x2="${x(time)}" y1="${top}" y2="${bottom}"/>
+              <text x="${x(time)}" y="${bottom + 16}" text-anchor="middle">${seconds(time)}</text>`;
+          }
+          return svg;
+        }
+
+        function draw() {
+          right = Math.max(700, element("timeline").clientWidth) - 30;
+          const lock = +element("lock").value;
+          const spans = data.spans.filter(span => span.to >= view.from && span.from <= view.to)
+            .filter(span => lock < 0 || [-1, lock].includes(span.lock));
+          const faults = labels(spans.filter(span => span.lane === "faults"));
+          const top = faults.height, bottom = top + data.lanes.length * laneHeight;
+          const y = lane => top + data.lanes.indexOf(lane) * laneHeight;
+          const layer = (kind, shape) => spans.filter(span => span.kind === kind).map(shape).join("");
+          const events = Object.entries(symbols).filter(([kind]) => spans.some(span => span.kind === kind));
+          element("timeline").innerHTML = [
+            `<svg width="${right + 30}" height="${bottom + 44}">`, faults.svg, grid(top, bottom),
+            ...data.lanes.map(lane => `<text y="${y(lane) + 24}">${lane}</text>
+              <line class="grid" x2="${right}" y1="${y(lane) + laneHeight}" y2="${y(lane) + laneHeight}"/>`),
+            layer("shade", span => bar(span, y(span.lane), laneHeight)),
+            layer("overlap", span => bar(span, top, y("node 1") - top)),
+            layer("lease", span => labelledBar(span, y(span.lane) + 5, 20)),
+            layer("key", span => labelledBar(span, y(span.lane) + 5, 16)),
+            layer("quarantine", span => labelledBar(span, y(span.lane) + 23, 15)),
+            ...events.map(([kind, [symbol]]) => layer(kind, span =>
+              `<text class="bad" x="${x(span.from)}" y="${y(span.lane) + 37}" text-anchor="middle">${symbol}${title(span)}</text>`)),
+            `<text class="bad" x="${left}" y="${bottom + 38}">${events.map(event => event[1].join(" ")).join("&emsp;")}</text></svg>`,
+          ].join("");
+          element("events").innerHTML = spans.filter(span => !["shade", "key"].includes(span.kind)).slice(0, listLimit)
+            .map(span => `<tr><td>${period(span)}<td>${span.lane}<td>${escaped(span.text)}`).join("");
+        }
+
+        // Shows a part of the present view, which runs from 0 to 1.
+        function show(start, end) {
+          const present = view.to - view.from, length = Math.min(Math.max((end - start) * present, 5e3), data.end);
+          const from = Math.min(Math.max(view.from + start * present, 0), data.end - length);
+          view = {from, to: from + length};
+          draw();
+        }
+
+        const position = event => (event.clientX - element("timeline").firstChild.getBoundingClientRect().left - left) / (right - left);
+        element("timeline").onmousedown = event => { dragStart = position(event); };
+        element("timeline").onmouseup = event => {
+          const [start, end] = [dragStart, position(event)].sort((a, b) => a - b);
+          if (end - start > .004) show(start, end);
+        };
+        element("in").onclick = () => show(.25, .75);
+        element("out").onclick = () => show(-1, 2);
+        element("earlier").onclick = () => show(-.5, .5);
+        element("later").onclick = () => show(.5, 1.5);
+        element("lock").innerHTML = ["all locks", ...data.locks]
+          .map((name, index) => `<option value="${index - 1}">${name}`).join("");
+        element("lock").hidden = data.locks.length === 1;
+        element("lock").onchange = draw;
+        addEventListener("resize", draw);
+        draw();
+        """#
+}

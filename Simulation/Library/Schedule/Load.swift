@@ -1,0 +1,94 @@
+internal import RedlockJSON
+
+/// The workload that a user has described. Simulated clients and real ones follow the same.
+///
+/// Requests arrive on time whether or not earlier ones were answered, so an outage fails as many as it would in a service. A holder
+/// works in short steps: it checks its lease, computes, and writes. Times are in nanoseconds.
+package struct Load: Hashable, Sendable {
+    package enum Kind: String, Sendable, CaseIterable {
+        case requests
+        case job
+        case leader
+    }
+
+    /// Longer than any run.
+    static let forever = ScheduleError.longest * 1_000
+    static let longestStep = 100 * Format.millisecond
+    private static let firstJob = 100 * Format.millisecond
+
+    package let kind: Kind
+    /// The mean time between two requests; nil if each client asks again after its last one has ended.
+    let interval: Int64?
+    /// The time under the lock is drawn from this range.
+    package let work: ClosedRange<Int64>
+    package let wait: Int64
+    package let end: Int64
+
+    /// The requests of each worker. As behind a load balancer, they go in turn to the clients that are not killed.
+    package func arrivals(in schedule: Schedule) -> [Arrivals] {
+        let options = schedule.options
+        var random = Randomness(seed: schedule.seed, .workload, -1)
+        // Without a rate, the first client has connected and won before the next one asks.
+        let stagger = Self.firstJob + 4 * options.roundTrip
+        let times =
+            switch (interval, kind) {
+            case (let interval?, .requests): random.poissonTimes(meanInterval: interval, until: end)
+            case (let interval?, _): Array(stride(from: Self.firstJob, to: end, by: Int(interval)))
+            case (nil, _): (0..<Int64(options.clients)).map { Self.firstJob + $0 * stagger }
+            }
+        var arrivals = Array(repeating: Arrivals(repeats: interval == nil), count: options.workers)
+        let crashes = schedule.faults.filter { $0.kind == .clientCrash && interval != nil }
+        var counts = Array(repeating: 0, count: options.clients)
+        for (index, time) in times.enumerated() {
+            let resource = Int(random.below(Int64(options.resources)))
+            let running = counts.indices.filter { crashes.inForce(.clientCrash, on: $0, at: time) == nil }
+            guard !running.isEmpty else { continue }
+            let client = running[index % running.count]
+            arrivals[client * options.workersPerClient + counts[client] % options.workersPerClient].planned.append(
+                (time, resource))
+            counts[client] += 1
+        }
+        return arrivals
+    }
+}
+
+/// When one worker asks for which lock.
+package struct Arrivals: Sendable {
+    fileprivate let repeats: Bool
+    fileprivate var planned: ArraySlice<(at: Int64, resource: Int)> = []
+
+    /// The requests of a process that starts at this time.
+    package func starting(at time: Int64) -> Arrivals {
+        Arrivals(repeats: repeats, planned: planned.drop { $0.at < time })
+    }
+
+    /// Takes the next request, which may be overdue. Without a rate, it follows after the pause that `Redlock.lead` makes.
+    package mutating func next(at now: Int64, using random: inout Randomness) -> (at: Int64, resource: Int)? {
+        guard planned.isEmpty, repeats else { return planned.popFirst() }
+        return (now + Format.second + random.below(Format.second / 2), 0)
+    }
+}
+
+// MARK: - JSON
+
+extension Load {
+    var json: JSON {
+        .record([
+            "kind": .string(kind.rawValue), "interval_us": interval.map { .number($0 / 1_000) },
+            "work_us": .number(work.lowerBound / 1_000), "longest_work_us": .number(work.upperBound / 1_000),
+            "wait_us": .number(wait / 1_000), "end_us": .number(end / 1_000),
+        ])
+    }
+
+    init(json: JSON) throws(ScheduleError) {
+        let record = try JSONRecord(
+            json, "the load", keys: ["kind", "interval_us", "work_us", "longest_work_us", "wait_us", "end_us"])
+        kind = try record.word("kind", "workload")
+        let least = try record.time("work_us")
+        work = try least...record.number("longest_work_us", least / 1_000...ScheduleError.longest) * 1_000
+        wait = try record.time("wait_us")
+        end = try record.time("end_us")
+        let shortest = max(1, end / 1_000 / Self.requestLimit)
+        interval = try record.optionalNumber("interval_us", shortest...ScheduleError.longest).map { $0 * 1_000 }
+    }
+}

@@ -1,0 +1,169 @@
+import RedlockHost
+import RedlockJSON
+import Testing
+
+@testable import RedlockSimulation
+
+@Suite("The description of a run")
+struct DescriptionTests {
+    @Test(
+        "the result says what happened, and then whose fault it is",
+        arguments: [
+            (
+                "--ttl 10s --at '3s kill node 2 for 5s' --at '4s skew node 3 by +20s'", "No second holder",
+                "Within the", 0
+            ),
+            (
+                "--nodes 1 --at '10s failover node 1 for 30s'", "1 job lost the lock; no lock was granted for 4",
+                "Within the", 0
+            ),
+            ("--nodes 1 --at '10s kill client 1'", "1 job lost the lock", "Within the", 0),
+            ("--nodes 1 --at '10s pause client 1 for 40s'", "1 stale write", "The holder was paused", 2),
+            ("--nodes 1 --at '10s pause client 1 for 40s' --fencing", "fencing refused 1", "Within the", 0),
+            ("--nodes 1 --lock textbook --at '1s kill node 1 for 1s'", "Two clients held", "Outside the", 2),
+            ("--nodes 1 --lock textbook --at '1s restart node 1'", "No second holder", "Within the", 0),
+            ("--nodes 1 --lock textbook --at '1s failover node 1 for 1s'", "No second holder", "Within the", 0),
+            ("--nodes 1 --lock textbook --at '1s failover node 1 for 1s lag 2s'", "Two clients held", "Outside the", 2),
+            (
+                "--nodes 1 --lock textbook --persistence aof-always --at '1s restart node 1 without data'",
+                "Two clients held", "Outside the", 2
+            ),
+            ("--nodes 1 --workload leader --ttl 2m --at '1s kill client 1'", "granted for 119 s.", "Within the", 0),
+            ("--nodes 1 --at '1s kill client 1' --duration 9s", "for 8 s, until the run ended", "Within the", 0),
+            ("--nodes 1 --latency 300ms --at '9s kill client 1' --seed 2", "1 job lost the lock", "Within the", 0),
+            (
+                "--nodes 1 --workload job --rate 1/6s --work 1s --at '2s kill client 2' --duration 1m", "10 granted",
+                "Within the", 0
+            ),
+            (
+                "--nodes 1 --clients 1 --workload job --rate 1/6s --work 7s..9s --wait 1ms --duration 1m",
+                "5 requests timed out", "Within the", 0
+            ),
+            (
+                "--nodes 1 --clients 1 --at '1s kill client 1' --at '2s kill client 1 for 1s'", "1 granted",
+                "Within the", 0
+            ),
+            (
+                "--nodes 1 --lock textbook --renew off --at '0s drift node 1 by 50%' --at '1s drift node 1 by 50% for 1s'",
+                "Two clients held", "Clock rates differed", 2
+            ),
+            // No lock can work on this network, which is not a bug.
+            ("--nodes 1 --latency 3s --duration 3m", "No lock was granted", "Within the", 0),
+        ] as [(String, String, String, Int32)])
+    func result(description: String, event: String, verdict: String, code: Int32) async throws {
+        let outcome = try await Simulator()("run \(description)")
+        #expect(outcome.status == .exited(code))
+        let position = try #require(outcome.text.firstRange(of: event), "\(outcome.text)")
+        #expect(outcome.text[position.upperBound...].contains(verdict), "\(outcome.text)")
+    }
+
+    @Test(
+        "what cannot be applied is refused, with what would work",
+        arguments: [
+            ("run --at '1s kill node 1' --at '2s restart node 1'", "end the first fault"),
+            ("run --locks 10001 --rate 1", "to 10000"),
+            ("experiment --at '1s kill node 1' --vary for=1s --vary kill.for=2s", "for different things"),
+            ("run --profile chaos --latency 150ms --node-timeout 10ms", "needs its own value"),
+            ("run --ttl 10", "with a unit"), ("run --ttl 1s --ttl 2s", "twice"),
+            ("run --lock fast", "default or textbook"),
+            ("run --at '1s kill node 0'", "from 1 to 5"),
+            ("run --nodes 3 --every '20h kill node 4' --duration 1s", "from 1 to 3"),
+            ("run --at '1s skew node 1 by 1s for 5s'", "only `by` or `node`"),
+            ("run --at '1s skew node 1'", "`by` is missing"),
+            ("run --at '1s flush client 1'", "needs a node"), ("run --at '1s burn node 1'", "use kill, restart"),
+            ("run --at 'kill node 1'", "write one like"),
+            ("run --at '9s flush node 1' --duration 5s", "raise --duration"),
+            ("run --at '1s loss node 1 by 0.01%'", "multiple of 0.1%"),
+            ("run --store etcd --at '1s skew node 1 by 1s'", "not to etcd"),
+            ("run --store etcd --persistence none", "Redis nodes only"), ("run --store etcd --ttl 1s", "at least 5s"),
+            ("run --workload leader --rate 1/s", "always waits"), ("run --locks 2", "--workload requests"),
+            ("run --every '1ms flush node 1'", "more than 2000 faults"),
+            ("run --rate 100/s --duration 9h", "more than 1000000 requests"),
+            ("run --rate 9000/s", "open at once"), ("run --profile chaos --work 1s", "draws the workload"),
+            ("sweep --profile rollout --nodes 3 --seeds 20", "--nodes"),
+            ("live --at '1s switchover node 1'", "for real"),
+            ("live --at '1s failover node 1' --at '30s failover node 1'", "only once"),
+            ("live --scenario failover --nodes 3", "cannot be combined"),
+            ("experiment --vary luck=1,2", "cannot vary 'luck'"),
+            ("experiment --vary nodes=3,1 --at '1s kill node 2'", "from 1 to 1"),
+            ("experiment --vary nodes=1,3 --nodes 5", "--vary sets it"),
+            ("experiment --vary kill.lag=1s --at '1s kill node 2'", "does not take `lag`"),
+            ("experiment --vary nodes", "1 to 50 values"),
+            ("experiment --vary nodes=1 --vary ttl=1s --vary clients=1", "at most twice"),
+            ("experiment --seeds 100000 --out /dev/null", "cannot create"),
+        ])
+    func refused(arguments: String, message: String) async throws {
+        let outcome = try await Simulator()(arguments)
+        #expect(outcome.status == .exited(64) && outcome.text.contains(message), "\(outcome.text)")
+    }
+
+    @Test(
+        "each example of the help changes a run, and its printed command repeats it",
+        arguments: FaultSyntax.all.map(\.example))
+    func example(fault: String) async throws {
+        let simulator = try Simulator()
+        let result = try await simulator.result("run --fencing --duration 8s --at '1s..2s \(fault)'")
+        let without = try await simulator.result("run --fencing --duration 8s")
+        // The beginning and the end of the fault are events too.
+        #expect(try !(1...2).contains(#require(result.count("events")) - #require(without.count("events"))))
+        guard case .string(let command)? = result["command"] else { throw Unexpected("no command") }
+        #expect(try await simulator.result(Simulator.printedRun(in: command)) == result)
+    }
+
+    @Test("a file says the same as options, which override it; a saved run says the same again")
+    func file() async throws {
+        let simulator = try Simulator()
+        try simulator.folder.write(
+            "# mine\nnodes 3 # few\n\nfencing\nttl 9s\n--every '2s kill node any for 1s'\n", to: "mine")
+        let rest = "--ttl 5s --rate 5/s --duration 9s --every '3s pause client any for 1s'"
+        let result = try await simulator.result("run mine \(rest) --save saved --html page")
+        #expect(
+            try await simulator.result("run --nodes 3 --fencing --every '2s kill node any for 1s' \(rest)") == result)
+        #expect(try await simulator.result("replay saved")["hash"] == result["hash"])
+    }
+
+    @Test("a profile draws its faults for the nodes that are asked for", arguments: [3, 7])
+    func profile(nodes: Int) throws {
+        let schedules = try (0..<20).map {
+            try RunDescription([("profile", "restarts"), ("nodes", "\(nodes)"), ("seed", "\($0)")]).schedule()
+        }
+        #expect(schedules.allSatisfy { $0.options.nodes == nodes })
+        #expect(Set(schedules.flatMap(\.faults).flatMap(\.nodes)) == Set(0..<nodes))
+    }
+
+    @Test("a sweep counts two holders in its headline, and prints a command that shows them")
+    func sweep() async throws {
+        let simulator = try Simulator()
+        let text = try await simulator("sweep --seeds 8 --profile restarts --nodes 1 --lock textbook").text
+        #expect(text.prefixMatch(of: /[1-8] of 8 runs had two holders/) != nil, "\(text)")
+        #expect(try await simulator(Simulator.printedRun(in: text)).text.contains("Two clients held"))
+    }
+
+    @Test("a saved schedule is refused if a fault has a key that it does not use")
+    func unusedKey() throws {
+        let fault = try JSON(
+            parsing: #"{"at_us": 1, "kind": "node-failover", "nodes": [0], "for_us": 5, "amount_us": 1}"#)
+        let error = #expect(throws: ScheduleError.self) { try Fault(json: fault, SimulationOptions()) }
+        #expect(error?.description.hasSuffix("\"for_us\"; there are: at_us, kind, nodes, amount_us") == true)
+    }
+
+    @Test("a client that was killed in the middle of a write works again")
+    func killedWriter() async throws {
+        let result = try await Simulator().result(
+            "run --nodes 1 --clients 1 --ttl 2s --work 1s --at '0.55s kill client 1 for 1s' --duration 12s")
+        #expect(try #require(result.count("grants")) >= 4)
+    }
+
+    @Test("the timeline has a lease across its renewals, no key on a dead node, and the quarantine of a job")
+    func timeline() throws {
+        var simulation = Simulation(
+            try RunDescription([("nodes", "1"), ("at", "10s failover node 1 for 20s"), ("duration", "62s")]).schedule(),
+            tracing: true)
+        let outcome = simulation.run()
+        let spans = RunReport(simulation.schedule, outcome, simulation.trace, command: "").traceSpans
+        #expect(
+            spans.map { "\($0.lane) \($0.kind) \($0.from / Format.second)-\($0.to / Format.second)" } == [
+                "node 1 key 0-10", "node 1 key 30-60", "client 1 lease 0-60", "node 1 quarantine 30-66",
+            ])
+    }
+}

@@ -1,0 +1,92 @@
+import Redlock
+import RedlockCore
+import RedlockJSON
+import RedlockPlatform
+import Testing
+
+@testable import RedlockLive
+@testable import RedlockSimulation
+
+/// Compares the simulator's answers with something that is not the simulator.
+@Suite("The simulator's answers are true")
+struct TruthTests {
+    /// Outages of length d that begin at random, every T on average, leave a node up with the probability e^(-d/T). The formula
+    /// knows no quarantine, so this is the textbook lock. It gives 74.1, 83.3 and 88.7 %.
+    @Test("availability follows the binomial formula", arguments: [1, 3, 5])
+    func binomial(nodes: Int) async throws {
+        let columns = try await Simulator().experiment(
+            "--nodes \(nodes) --lock textbook --clients 1 --rate 1/20s --every '100s kill node each for 30s' --duration 1h --seeds 12"
+        )
+        let up = exp(-30.0 / 100)
+        let expected = (0..<1 << nodes).map(\.nonzeroBitCount).filter { $0 > nodes / 2 }
+            .map { 100 * pow(up, Double($0)) * pow(1 - up, Double(nodes - $0)) }.reduce(0, +)
+        let measured = try #require(columns["availability_percent"]?.first.flatMap(Double.init))
+        #expect(abs(measured - expected) < 2.5)
+    }
+
+    @Test("a job survives the outage of 20 s that the guarantee states, and none as long as its TTL")
+    func outage() async throws {
+        let columns = try await Simulator().experiment(
+            "--nodes 1 --at '5s..10s kill node 1' --vary fault=kill,failover --vary for=20s,30s --duration 45s --seeds 10"
+        )
+        #expect(columns["runs_with_lost_lock"] == ["0", "10", "0", "10"])
+        #expect(columns["runs_with_overlap"] == ["0", "0", "0", "0"])
+    }
+
+    @Test(
+        "the pause of a service is within 1 s of that on real servers",
+        arguments: ["'2s restart node 1' --duration 10s", "'2s failover node 1 for 15s' --duration 24s"])
+    func realServers(fault: String) async throws {
+        let simulator = try Simulator()
+        let description = "--nodes 1 --rate 10/s --at \(fault)"
+        let simulated = try await simulator.result("run \(description)").seconds("longest_without_grant")
+        #expect(simulated > 3)
+        // A busy machine can lengthen a real pause by any time.
+        var real: [Double] = []
+        while real.count < 4, !real.contains(where: { abs($0 - simulated) < 1 }) {
+            real.append(try await simulator.result("live \(description)").seconds("longest_without_grant"))
+        }
+        #expect(real.contains { abs($0 - simulated) < 1 }, "simulated \(simulated), real \(real)")
+    }
+
+    @Test("unnamed settings are the library's defaults")
+    func defaults() throws {
+        let options = try RunDescription([("workload", "requests")]).schedule().options
+        let simulated = ClientConfiguration(options, client: 0).redlock
+        #expect(String(reflecting: simulated) == String(reflecting: Redlock.Configuration()))
+        #expect(.nanoseconds(options.ttl) == Redlock.defaultTTL)
+    }
+
+    /// The times follow from docs/guarantees.md.
+    @Test(
+        "the pause is the outage and the quarantine, or the rest of a dead holder's TTL",
+        arguments: [
+            ("--rate 10/s --at '2s failover node 1 for 5s' --duration 15s", 8.0),
+            ("--rate 10/s --at '2s failover node 1 for 5s' --duration 15s --lock textbook", 5),
+            ("--rate 10/s --at '2s restart node 1' --duration 15s --quarantine 7s", 8),
+            ("--work 2s --at '2s restart node 1' --duration 45s", 37),
+            ("--work 2s --at '2s restart node 1' --duration 45s --quarantine 7s", 8),
+            ("--workload leader --at '2s kill client 1' --duration 45s", 28),
+            ("--workload job --rate 1/30s --work 1s --wait 0s --lock textbook --at '25s kill node 1 for 10s'", 0),
+        ])
+    func pause(description: String, seconds: Double) async throws {
+        let measured = try await Simulator().result("run --nodes 1 \(description)").seconds("longest_without_grant")
+        #expect(abs(measured - seconds) < 1)
+    }
+
+    @Test("two holders last from the second grant until the first holder renews")
+    func overlap() async throws {
+        let result = try await Simulator().result(
+            "run --nodes 1 --workload job --rate 1/3s --wait 0s --clients 2 --at '1s evict node 1' --duration 9s")
+        #expect(result.count("overlaps") == 1 && result.count("lost_locks") == 1)
+        #expect(abs(try result.seconds("overlap") - 2) < 0.1)
+    }
+
+    @Test("requests arrive at their rate during an outage too, and take one round trip otherwise")
+    func openLoop() async throws {
+        let result = try await Simulator().result(
+            "run --nodes 1 --rate 40/s --latency 20ms --at '5s power-off node 1' --duration 25s")
+        #expect((720...880).contains(try #require(result.count("failed_requests"))))
+        #expect(abs(try result.seconds("latency_p50") - 0.020) < 0.005)
+    }
+}
