@@ -32,10 +32,10 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 unexport TESTS ONLY SLOW AGAIN
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help api bench check deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock sanitize sim lint model uninstall
+.PHONY: help api bench charts check deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-sim sanitize sim lint model uninstall
 help:
-	@echo "make redlock   build the command, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
-	@echo "make install   install the built command, with manual pages and completions, below PREFIX (/usr/local)"
+	@echo "make redlock   build the command and the simulator, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
+	@echo "make install   install both programs, with manual pages and completions, below PREFIX (/usr/local)"
 	@echo "make uninstall remove them"
 	@echo "make deb       make a package for this release of Debian or Ubuntu (installs debhelper if it is missing)"
 	@echo "make release   check a release, and make its tar, package and check sums; TRIAL=yes tries it before a release"
@@ -51,6 +51,7 @@ help:
 	@echo "make sanitize  the tests with threads and sockets under both sanitizers; TRAITS= adds stores"
 	@echo "make fuzz      fuzz the readers of replies, keys and arguments for two minutes"
 	@echo "make sim       the simulator: all scenarios, all mutants, small runs in full, 10,000 seeds"
+	@echo "make charts    draw the charts of the documentation anew, with the simulator"
 	@echo "make model     check the rules, and broken variants of them, in a model for spin (installs spin if it is missing)"
 	@echo "make docs      the pages of the API; fails on a public symbol without documentation"
 	@echo "make lint      check the format, the size of the project, and the links of its pages"
@@ -96,10 +97,14 @@ test-rest: test-traits
 	@ONLY='^Redlock(API|Store|Integration)' AGAIN=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
 	@ONLY='Contract|Sentinel|Cluster' AGAIN=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
 
-redlock:
+redlock-sim:
 	@$(needs)
+	swift build -c release --static-swift-stdlib --product redlock-sim $(trait_flags)
+	clang -O2 -shared -fPIC -Wl,-z,relro -ISimulation/ClockShim/include Simulation/ClockShim/*.c -o $(dir $(built))libredlock-clock.so
+
+redlock: redlock-sim
 	swift build -c release --static-swift-stdlib --product redlock $(trait_flags)
-	@echo "built: $(built), with the traits: $(or $(traits),none)"
+	@echo "built: $(built) and $(built)-sim, with the traits: $(or $(traits),none)"
 	@echo "where it runs, it needs:" $$(readelf --dynamic $(built) | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p') \
 		$(if $(traits),"and the library of a trait when a URL needs it")
 
@@ -142,17 +147,19 @@ lint:
 	@.ci/size
 	@.ci/links
 
-sim:
-	@$(needs)
-	swift build -c release --static-swift-stdlib --product redlock-sim $(trait_flags)
-	@sim=$(dir $(built))redlock-sim; set -e; \
+sim: redlock-sim
+	@sim=$(built)-sim; set -e; \
 	"$$sim" scenario run --all; "$$sim" mutants; "$$sim" explore --depth 1; \
 	"$$sim" explore plain-2 --depth 1 --mutant validity-ignores-elapsed >/dev/null && exit 1 || [ $$? = 1 ]; \
-	"$$sim" determinism --seeds 500; "$$sim" sweep --seeds $(SIM_SEEDS); \
-	"$$sim" sweep --profile fencing --first 72000000 --seeds $(SIM_SEEDS); \
+	"$$sim" determinism --seeds 500; "$$sim" sweep --seeds $(SIM_SEEDS) --regressions Simulation/Regressions; \
+	"$$sim" sweep --profile fencing --seed 72000000 --seeds $(SIM_SEEDS); \
 	for profile in clock amnesia chaos operators rollout modes stores restarts; do \
 		"$$sim" determinism --profile $$profile --seeds 20; \
-		"$$sim" sweep --profile $$profile --first 1000 --seeds 100 --regressions none; done
+		"$$sim" sweep --profile $$profile --seed 1000 --seeds 100; done
+
+# Draws the charts of the documentation anew.
+charts: redlock-sim
+	@.ci/charts $(built)-sim
 
 model:
 	@.ci/model

@@ -1,5 +1,6 @@
 import RedlockHost
 import RedlockPlatform
+import RedlockTestSupport
 import Testing
 
 /// Manual pages, and what `make install` does with the built command.
@@ -90,7 +91,14 @@ struct InstallationTests {
         let root = "\(folder.path)/opt/redlock"
         let version = try await Programs.run(["\(root)/bin/redlock", "--version"])
         #expect(version.lines.first?.hasPrefix("redlock ") == true)
+        // A real server's clock can be set only with the installed library.
+        let live = ["live", "--nodes", "1", "--clients", "1", "--at", "1s skew node 1 by -1s", "--duration", "2s"]
+        if !Sanitizer.isActive {
+            let lines = try await Programs.run(["\(root)/bin/redlock-sim"] + live).lines
+            #expect(lines.contains { $0.hasPrefix("Within the guarantee") }, "\(lines)")
+        }
         for (file, beginning) in [
+            ("share/man/man1/redlock-sim-faults.1", ".TH "), ("share/doc/redlock/docs/experiments/pause.sim", "# "),
             ("share/man/man1/redlock.1", ".TH \"REDLOCK\""),
             ("share/man/man1/redlock-admin.1", ".TH \"REDLOCK\\-ADMIN\""),
             ("share/bash-completion/completions/redlock", "# Completion of redlock for bash"),
