@@ -31,9 +31,7 @@ enum MutantCommand {
                 )
                 continue
             }
-            Console.say(
-                "killed \(mutant.name) by \(kill.oracle.rawValue) at seed \(kill.seed) "
-            )
+            Console.say("killed \(mutant.name) by \(kill.oracle.rawValue) at seed \(kill.seed)")
             if let folder = arguments.value("save"),
                 var shrinker = Shrinker(MutantSearch(mutant).schedule(kill.seed, isBroken: true))
             {

@@ -10,10 +10,10 @@ enum SweepCommand {
     static let sweep = Subcommand(
         "sweep", operands: "[FILE]", summary: "searches many random runs for bugs",
         options: options + [
-            .init("regressions", .input("FOLDER"), "first replay the schedules in this folder (none)"), .json,
+            .init("regressions", .input("FOLDER"), "first replay the schedules in this folder"), .json,
             .saveFolder,
         ],
-        notes: "Without a workload or a fault, the profile is tolerated.",
+        notes: "Without a workload or a fault, it uses --profile tolerated.",
         run: { try await sweep($0).rawValue })
 
     static let determinism = Subcommand(
@@ -32,7 +32,7 @@ enum SweepCommand {
     private static let bugLimit = 16
 
     private static func sweep(_ arguments: Arguments) async throws -> ExitCode {
-        let regressions = try arguments.values("regressions").filter { $0 != "none" }.flatMap(replayRegressions)
+        let regressions = try arguments.values("regressions").flatMap(replayRegressions)
         let report = try await run(arguments, repeatingEvery: Sweep.repeated)
         Console.say(report.lines)
         try arguments.write(report.json.pretty, toFileOf: "json")

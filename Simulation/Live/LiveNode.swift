@@ -128,9 +128,7 @@ final class LiveNode: @unchecked Sendable {
     /// Kills the server, and deletes its data.
     func wipe() {
         kill(losingPower: false)
-        let files = [folder, folder + "-replica"].flatMap {
-            ["\($0)/dump.rdb", "\($0)/appendonlydir", "\($0)/appendonly.aof"]
-        }
+        let files = ["dump.rdb", "appendonlydir", "appendonly.aof"].map { "\(folder)/\($0)" }
         _ = try? ChildProcess.run(["rm", "-rf"] + files)
     }
 

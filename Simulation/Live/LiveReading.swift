@@ -73,7 +73,6 @@ struct LiveReading {
     private func verdict(of checker: Checker) -> LiveVerdict {
         var verdict = verdict
         verdict.outcome.take(checker.findings)
-        verdict.counts = checker.findings.counts
         verdict.outcome.attempts = attemptNumbers.count
         verdict.outcome.duration = finish - start
         verdict.trace = (trace + checker.trace).enumerated()
@@ -139,8 +138,8 @@ struct LiveReading {
                 TraceRecord(.faultEnd, at: at, value: Int64(index), text: schedule.faults[index].sentence))
         case .node(let node, let text): trace.append(TraceRecord(.node, at: at, node: node, text: text))
         case .client(let client, let text): trace.append(TraceRecord(.client, at: at, client: client, text: text))
-        case .breach(let name, let subject):
-            if let assumption = Assumption(rawValue: name) { add(.broke(assumption, subject), at: record.at) }
+        case .breach(let name):
+            if let assumption = Assumption(rawValue: name) { add(.broke(assumption), at: record.at) }
         case .clockSet(let node, let amount):
             nodeClocks[node].jump(by: amount, at: at)
             add(.nodeClock(node, nodeClocks[node], step: amount), at: record.at)

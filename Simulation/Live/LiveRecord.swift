@@ -17,7 +17,7 @@ struct LiveRecord: Sendable {
         case node(Int, String)
         case client(Int, String)
         /// An assumption broke in a way that no other record shows.
-        case breach(String, String)
+        case breach(String)
         /// A node's wall clock was set by this amount, in nanoseconds.
         case clockSet(node: Int, by: Int64)
         /// A node's clock runs at this rate, in parts per billion off true time.

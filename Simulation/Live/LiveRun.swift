@@ -224,7 +224,7 @@ package final class LiveRun {
         let moved = MachineClock.wallOffset() - wallOffset
         wallOffset += moved
         guard abs(moved) > Self.allowedStep else { return }
-        breach(.clockSteps, "this machine (its wall clock was set by \(Format.length(moved)))")
+        breach(.clockSteps)
     }
 
     /// Ends the run because a fault could not be injected. Its result would mean nothing.
@@ -232,7 +232,7 @@ package final class LiveRun {
         failure.withLock { if $0 == nil { $0 = LiveError("\(error)") } }
     }
 
-    func breach(_ assumption: Assumption, _ subject: String) {
-        history.add(LiveRecord(.breach(assumption.rawValue, subject), at: MachineClock.now()))
+    func breach(_ assumption: Assumption) {
+        history.add(LiveRecord(.breach(assumption.rawValue), at: MachineClock.now()))
     }
 }

@@ -4,6 +4,4 @@ package import RedlockSimulation
 package struct LiveVerdict: Sendable {
     package var outcome = Outcome()
     package var trace: [TraceRecord] = []
-    /// How often each promise was broken, ordered by its first appearance.
-    package var counts: [(oracle: Oracle, count: Int, unexplained: Int)] = []
 }

@@ -160,7 +160,3 @@ extension Diagnosis {
             + (Page.wrapped(lines[0], columns - first.count) + lines.dropFirst()).joined(separator: "\n\(margin)")
     }
 }
-
-extension String {
-    fileprivate var capitalizedFirst: String { prefix(1).uppercased() + dropFirst() }
-}

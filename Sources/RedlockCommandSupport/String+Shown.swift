@@ -13,3 +13,7 @@ extension StringProtocol {
         return isScheme ? scheme.excerpt() + "://…" : "…"
     }
 }
+
+extension String {
+    package var capitalizedFirst: String { prefix(1).uppercased() + dropFirst() }
+}

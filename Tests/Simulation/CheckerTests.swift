@@ -272,7 +272,7 @@ struct CheckerTests {
     func violatedAssumption() {
         func overlap(breachAt moment: Int64) -> Violation? {
             var story = HistoryStory()
-            story.add(.broke(.clockSteps, "node 0"), at: moment)
+            story.add(.broke(.clockSteps), at: moment)
             story.twoHolders(second: 20_000, first: 19_000)
             return story.findings(at: 60_000).violations.first { $0.oracle == .overlap }
         }
@@ -287,7 +287,7 @@ struct CheckerTests {
     @Test("a broken assumption explains only the violations that it can cause")
     func wrongViolatedAssumption() {
         var story = HistoryStory()
-        story.add(.broke(.promptWrites, "client 0"), at: 90)
+        story.add(.broke(.promptWrites), at: 90)
         story.twoHolders(second: 1_000)
         #expect(story.findings().verdict == .violated)
     }
@@ -296,7 +296,7 @@ struct CheckerTests {
     func violatedAssumptionOfLongLease() {
         var story = HistoryStory()
         story.schedule.options.scripted = true
-        story.add(.broke(.clockSteps, "node 0"), at: 90)
+        story.add(.broke(.clockSteps), at: 90)
         story.twoHolders(second: 20_000, first: 19_000)
         #expect(story.findings(at: 60_000).verdict == .violated)
         story.schedule.then(.extend, 0, at: 100, ttl: 10_000)
@@ -307,13 +307,12 @@ struct CheckerTests {
     func explainedThenUnexplained(isScripted: Bool) {
         var story = HistoryStory()
         story.schedule.options.scripted = isScripted
-        story.add(.broke(.clockSteps, "node 0"), at: 90)
+        story.add(.broke(.clockSteps), at: 90)
         story.twoHolders(second: 1_000)
         story.twoHolders(second: 31_000, first: 30_000)
         let overlaps = story.findings(at: 60_000).violations.filter { $0.oracle == .overlap }
         #expect(overlaps.map { $0.violatedAssumption == nil } == [false, true])
         #expect(story.findings(at: 60_000).verdict == .violated)
-        #expect(story.findings(at: 60_000).counts.first { $0.oracle == .overlap }?.unexplained == 1)
     }
 
     /// Grants a token of 5, lets node 0 lose numbers of a resource, and then grants more tokens.
@@ -390,7 +389,7 @@ struct CheckerTests {
     func untouchedOverlap() {
         var story = HistoryStory()
         story.jump(0, by: 1, at: 50)
-        story.add(.broke(.clockSteps, "node 0"), at: 50)
+        story.add(.broke(.clockSteps), at: 50)
         story.hold(0, at: 100, until: 3_000)
         story.hold(1, at: 2_500, until: 2_600)
         #expect(

@@ -88,6 +88,7 @@ struct DescriptionTests {
             ("experiment --vary nodes=3,1 --at '1s kill node 2'", "from 1 to 1"),
             ("experiment --vary nodes=1,3 --nodes 5", "--vary sets it"),
             ("experiment --vary kill.lag=1s --at '1s kill node 2'", "does not take `lag`"),
+            ("experiment --at '1s kill node 1' --at '9s kill node 2' --vary kill.at=3s", "differ in `at`"),
             ("experiment --vary nodes", "1 to 50 values"),
             ("experiment --vary nodes=1 --vary ttl=1s --vary clients=1", "at most twice"),
             ("experiment --seeds 100000 --out /dev/null", "cannot create"),
@@ -105,7 +106,7 @@ struct DescriptionTests {
         let result = try await simulator.result("run --fencing --duration 8s --at '1s..2s \(fault)'")
         let without = try await simulator.result("run --fencing --duration 8s")
         // The beginning and the end of the fault are events too.
-        #expect(try !(1...2).contains(#require(result.count("events")) - #require(without.count("events"))))
+        #expect(try !(0...2).contains(#require(result.count("events")) - #require(without.count("events"))))
         guard case .string(let command)? = result["command"] else { throw Unexpected("no command") }
         #expect(try await simulator.result(Simulator.printedRun(in: command)) == result)
     }

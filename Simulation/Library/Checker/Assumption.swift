@@ -19,12 +19,12 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
     package var breachDescription: String {
         switch self {
         case .memory:
-            "A node lost a key before it expired. The quarantine covers restarts and failovers if it is on, but not evictions."
+            "A node lost a key before it expired, in a restart or a failover without the quarantine, or by an eviction."
         case .record:
             "A node lost its data, and clients could not tell when: its clock jumped, or it hides its identity."
         case .clockSteps:
             "A node's clock jumped forward, so keys expired early. Only a fencing token makes this harmless."
-        case .clockRates: "Clock rates differed by more than the drift factor, so keys expired early."
+        case .clockRates: "Clock rates differed by more than the drift factor allows."
         case .promptWrites: "The holder was paused between its check and its write. Only a fencing token prevents this."
         case .numbers: "Nodes lost their fencing counters, and a client's wall clock was behind the last token."
         case .oneNodeList: "Clients used different servers for the same lock."
@@ -58,18 +58,6 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
 /// An assumption that a fault broke.
 package struct Breach: Hashable, Sendable {
     package let assumption: Assumption
-    package let at: Int64
-    /// The latest time at which the assumption broke again.
+    /// The latest time at which it broke.
     package var latest: Int64
-    /// What broke the assumption first and last, for example `node 2`.
-    package let subject: String
-    package var latestSubject: String
-
-    package init(assumption: Assumption, at: Int64, latest: Int64, subject: String, latestSubject: String) {
-        self.assumption = assumption
-        self.at = at
-        self.latest = latest
-        self.subject = subject
-        self.latestSubject = latestSubject
-    }
 }

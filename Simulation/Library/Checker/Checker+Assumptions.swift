@@ -3,13 +3,11 @@ import RedlockCore
 // The assumptions that a history breaks.
 
 extension Checker {
-    mutating func breach(_ assumption: Assumption, _ subject: String) {
+    mutating func breach(_ assumption: Assumption) {
         if let index = findings.breaches.firstIndex(where: { $0.assumption == assumption }) {
             findings.breaches[index].latest = now
-            findings.breaches[index].latestSubject = subject
         } else {
-            findings.breaches.append(
-                Breach(assumption: assumption, at: now, latest: now, subject: subject, latestSubject: subject))
+            findings.breaches.append(Breach(assumption: assumption, latest: now))
         }
     }
 
@@ -17,18 +15,18 @@ extension Checker {
 
     mutating func checkOptions() {
         if let first = clients.first?.view, clients.contains(where: { $0.view != first }) {
-            breach(.oneNodeList, "the configuration")
+            breach(.oneNodeList)
         }
     }
 
     /// Updates the agreement of the clocks after a change of a rate. A disagreement until now counts as well.
-    mutating func updateRates(_ subject: @autoclosure () -> String) {
-        if !clockRatesAgree { breach(.clockRates, subject()) }
+    mutating func updateRates() {
+        if !clockRatesAgree { breach(.clockRates) }
         // A node's clock ends keys, and a client's clock ends the quarantine.
         let clocks = nodes.map(\.clock) + (options.toleratesAmnesia ? clients.map(\.clock) : [])
         let fastest = clocks.reduce(Int64.min) { max($0, $1.rate) }
         clockRatesAgree = clients.allSatisfy { fastest - $0.clock.rate <= $0.rules.driftPartsPerMillion * 1_000 }
-        if !clockRatesAgree { breach(.clockRates, subject()) }
+        if !clockRatesAgree { breach(.clockRates) }
     }
 
     /// Records new clocks of a client. A stopped machine stops both clocks; later the wall clock is corrected.
@@ -37,7 +35,7 @@ extension Checker {
         clients[client].gain +=
             wall.reading(at: now) - before.wall.reading(at: now)
             - (clock.reading(at: now) - before.clock.reading(at: now))
-        if wall.isStopped != before.wall.isStopped { breach(.bootClocks, "\(client: client)") }
+        if wall.isStopped != before.wall.isStopped { breach(.bootClocks) }
         if wall.isStopped, !before.wall.isStopped { clients[client].stoppedAt = now }
         if !wall.isStopped, before.wall.isStopped {
             let length = now - before.stoppedAt
@@ -47,7 +45,7 @@ extension Checker {
                 clients[client].doubtsNodesUntil = now + options.reconnectBound + 2 * before.rules.recovery.count
             }
         } else if clients[client].wallIsBehind > 0, wall.reading(at: now) > before.wall.reading(at: now) {
-            breach(.bootClocks, "\(client: client)")
+            breach(.bootClocks)
             clients[client].wallIsBehind = 0
         }
         clients[client].clock = clock
@@ -61,10 +59,10 @@ extension Checker {
         let hasKeys =
             evidence == .sights || nodes[node].keys.indices.contains { nodes[node].live($0, at: now) != nil }
         // Without a key on the node, no key ends early.
-        if step > 0, hasKeys { breach(.clockSteps, "\(node: node)") }
+        if step > 0, hasKeys { breach(.clockSteps) }
         // The end of a quarantine is recorded by this clock too.
         if step > 0, isRecovering(node), nodes[node].recordedAt > nodes[node].forgotAt {
-            breach(.record, "\(node: node)")
+            breach(.record)
         }
         if step < 0 {
             setBack -= step
@@ -73,7 +71,7 @@ extension Checker {
         }
         if step != 0 { doubt(node) }
         nodes[node].clock = clock
-        updateRates("\(node: node)")
+        updateRates()
         defer { nodes[node].behind = max(nodes[node].behind - step, 0) }
         guard step > 0 else { return }
         nodes[node].jumpedAt = now
@@ -89,7 +87,7 @@ extension Checker {
         case .restart where options.toleratesAmnesia: doubt(node)
         case .restart, .unseen:
             doubt(node)
-            breach(.memory, "\(node: node)")
+            breach(.memory)
         }
     }
 
@@ -98,12 +96,12 @@ extension Checker {
     mutating func recordNumberLost(_ what: HistoryRecord.What, _ resource: Int, _ number: Int64?) {
         guard case .numberLost(let node, _, _) = what else { return }
         fencing.loseNumber(upTo: number ?? .max, of: resource, on: node, at: now)
-        checkLostNumbers("\(node: node)")
+        checkLostNumbers()
     }
 
     /// Records a breach if lost numbers can do harm: if a client may propose a lower number by its clock. An attempt
     /// under way may have read the clock up to a TTL ago.
-    mutating func checkLostNumbers(_ subject: @autoclosure () -> String) {
+    mutating func checkLostNumbers() {
         guard options.fencedClients > 0, let lost = fencing.highestLostToken else { return }
         var lowest = Int64.max
         for client in clients.indices.prefix(options.fencedClients) {
@@ -114,6 +112,6 @@ extension Checker {
             let elapsed = clients[caller.client].clock.reading(at: now) - reading.at.nanoseconds
             lowest = min(lowest, reading.microseconds + elapsed / 1_000)
         }
-        if lowest <= lost + options.ttl / 1_000 { breach(.numbers, subject()) }
+        if lowest <= lost + options.ttl / 1_000 { breach(.numbers) }
     }
 }

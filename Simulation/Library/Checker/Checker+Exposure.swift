@@ -31,14 +31,14 @@ extension Checker {
         let lacksAll = unprotected(after: options.shortestQuarantine).count == client.view.count
         guard lacksAll || client.margin(without: unprotected(after: options.recoveryLength)) <= 0 else { return }
         holders.all[index].isExposed = true
-        breach(.reclaim, "\(client: hold.client)")
+        breach(.reclaim)
     }
 
     /// Where the history does not show each key, any loss of data may expose a lease.
     mutating func recordDataLoss(of node: Int, asOf time: Int64) {
         nodes[node].forgotAt = time
         let showsAllKeys = evidence == .everything && (0..<options.resources).allSatisfy(isPlain)
-        if options.hasShortQuarantine, !showsAllKeys { breach(.reclaim, "\(node: node)") }
+        if options.hasShortQuarantine, !showsAllKeys { breach(.reclaim) }
     }
 
     /// No attempt outlasts the quarantine. A slower one could be exposed before it has a lease that can reclaim.

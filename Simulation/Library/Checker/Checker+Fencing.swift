@@ -114,8 +114,7 @@ extension Checker {
             findings.unexplainedFencedGrants += 1
         }
         if fencing.add(grant, on: resource) {
-            let node = fencing.lastLoser(of: resource)
-            checkLostNumbers("\(node: node)")
+            checkLostNumbers()
         }
     }
 

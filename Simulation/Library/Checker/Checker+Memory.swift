@@ -41,7 +41,7 @@ extension Checker {
             nodes[node].metAt = now
         }
         // The record may be from before the loss.
-        if isRecovering(node), facts.ownRecord != nil, facts.incarnation == nil { breach(.record, "\(node: node)") }
+        if isRecovering(node), facts.ownRecord != nil, facts.incarnation == nil { breach(.record) }
     }
 
     /// Whether a client could get the node's vote. After a loss of data, that is so when the danger is over, or when a client has

@@ -291,7 +291,7 @@ extension Checker {
         case .nodeDeposed(let node):
             for client in clients.indices { endConnection(client, node) }
             // Without the quarantine, nothing keeps clients of the old and of the new primary apart.
-            if !options.toleratesAmnesia { breach(.oneNodeList, "\(node: node)") }
+            if !options.toleratesAmnesia { breach(.oneNodeList) }
         case .connectionEnded(let client, let node): endConnection(client, node)
         case .key(let node, let resource, let key, let cause): recordKey(node, resource, key, cause)
         case .keysLost(let node, let cause):
@@ -308,7 +308,7 @@ extension Checker {
         case .faultBegan(let index): recordFault(index, isBeginning: true)
         case .faultEnded(let index): recordFault(index, isBeginning: false)
         case .healed: restartWaits()
-        case .broke(let assumption, let subject): breach(assumption, subject)
+        case .broke(let assumption): breach(assumption)
         case .writeSent(let grant, let plannedAt, let isHeldUp): recordWriteSent(grant, plannedAt, isHeldUp)
         case .writeArrived(let grant, let checkedAt, let isAccepted):
             recordWrite(grant, checkedAt: checkedAt, isAccepted: isAccepted)
@@ -471,7 +471,7 @@ extension Checker {
             clients[client].gain = 0
             clients[client].unseenStop = nil
             for node in 0..<options.nodes { links[linkIndex(client, node)].readings = ClockReadings() }
-            updateRates("\(client: client)")
+            updateRates()
             if options.rollout != nil {
                 clients[client].lists = options.lists(of: client, at: now).map { NodeSet($0) }
                 restartWaits()
@@ -482,8 +482,8 @@ extension Checker {
         case .clientClock(let client, let clock, let wall):
             measureAll()
             recordClocks(client, clock, wall)
-            updateRates("\(client: client)")
-            checkLostNumbers("\(client: client)")
+            updateRates()
+            checkLostNumbers()
             for index in holders.open() where holders.all[index].client == client { recomputeEnd(index) }
         case .clientPaused(let client, let isPaused):
             clients[client].pauses += isPaused ? 1 : -1

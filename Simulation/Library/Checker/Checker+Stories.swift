@@ -28,7 +28,7 @@ extension Checker {
     /// How a write came to reach the resource after a later holder had been granted the lock.
     func lateWriteStory(of grant: Int, checkedAt: Int64, after latest: Int) -> String {
         let writer = name(ofHold: grant)
-        return "a write of \(writer) arrived after \(name(ofHold: latest)) had got the lock at "
+        return "a write of \(writer) arrived after a later grant, to \(name(ofHold: latest)) at "
             + "\(seconds(holders.all[latest].grantedAt)); \(writer) had checked its lease at \(seconds(checkedAt))"
             + (writes.delays[grant].map { ", and then \($0)" } ?? doubleVoters(grant, latest))
     }

@@ -23,7 +23,7 @@ extension Checker {
         guard isHeldUp || now > plannedAt + writeTolerance else { return }
         let client = holders.all[grant].client
         writes.delays[grant] = delayStory(of: client, isHeldUp: isHeldUp)
-        breach(.promptWrites, "\(client: client)")
+        breach(.promptWrites)
     }
 
     mutating func recordWrite(_ grant: Int, checkedAt: Int64, isAccepted: Bool) {

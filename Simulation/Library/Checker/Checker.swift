@@ -23,8 +23,8 @@ package struct Checker: Sendable {
     /// The longest TTL that a client of this run asks for, in nanoseconds.
     let longestTTL: Int64
     let evidence: Evidence
-    /// Whether a slow answer is a bug. A user may describe a network or a load under which no lock can be quick, so there time is
-    /// only measured.
+    /// Whether a slow answer is a bug. A user may describe a network or a load under which no lock can be quick, so only
+    /// profiles and scenarios are judged.
     var judgesProgress: Bool { evidence == .everything && options.load == nil }
     /// Checks that are scheduled.
     var checks = EventQueue()
@@ -144,8 +144,6 @@ package struct Checker: Sendable {
 package struct Findings: Sendable {
     package var violations: [Violation] = []
     package var breaches: [Breach] = []
-    /// How often each oracle found a broken promise, and how often without a violated assumption.
-    package var counts: [(oracle: Oracle, count: Int, unexplained: Int)] = []
     /// How often each oracle checked something, by its place in `Oracle.allCases`.
     package var checked = Array(repeating: 0, count: Oracle.allCases.count)
     package var leastMargin: Int?
@@ -186,7 +184,7 @@ extension Checker {
         keep(oracle, violatedAssumption: violatedAssumption, message, at: now)
     }
 
-    /// Keeps a broken promise that is already counted.
+    /// Adds a violation to the findings and to the trace.
     mutating func keep(_ oracle: Oracle, violatedAssumption: Breach?, _ message: String, at moment: Int64) {
         if violatedAssumption == nil { findings.isViolated = true }
         findings.violations.append(
@@ -195,15 +193,9 @@ extension Checker {
         trace.append(TraceRecord(.violation, at: moment, text: message))
     }
 
-    /// Counts a broken promise; returns true if a similar one is already kept.
-    mutating func isKnown(_ oracle: Oracle, isExplained: Bool) -> Bool {
-        if let index = findings.counts.firstIndex(where: { $0.oracle == oracle }) {
-            findings.counts[index].count += 1
-            findings.counts[index].unexplained += isExplained ? 0 : 1
-        } else {
-            findings.counts.append((oracle, 1, isExplained ? 0 : 1))
-        }
-        return findings.violations.contains { $0.oracle == oracle && ($0.violatedAssumption != nil) == isExplained }
+    /// Whether a similar violation is already kept.
+    func isKnown(_ oracle: Oracle, isExplained: Bool) -> Bool {
+        findings.violations.contains { $0.oracle == oracle && ($0.violatedAssumption != nil) == isExplained }
     }
 
     /// The name of an attempt in messages.

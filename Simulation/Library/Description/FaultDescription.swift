@@ -55,6 +55,9 @@ package struct FaultDescription: Sendable {
         return "--\(timing) '\(words.joined(separator: " "))'"
     }
 
+    /// One part, as it was written; nil if it was left out.
+    func part(_ key: String) -> String? { [timing: time, "fault": verb][key] ?? parameters[key] }
+
     /// Replaces one part, for an experiment: the time, the verb (`fault`) or a parameter.
     mutating func set(_ key: String, to value: String) {
         switch key {

@@ -17,7 +17,7 @@ package struct FaultSyntax: Sendable {
             verb: "kill", kinds: ["node": .nodeKill, "client": .clientCrash], parameters: ["for": "forever"],
             example: "kill node 2 for 5s",
             help:
-                "A node or a client gets SIGKILL, and starts again later. A node keeps what its --persistence has saved."
+                "A node or a client gets SIGKILL, and starts again after `for`. A node keeps what its --persistence has saved."
         ),
         FaultSyntax(
             verb: "restart", kinds: ["node": .nodeRestart], parameters: ["for": "1s", "data": "with"],

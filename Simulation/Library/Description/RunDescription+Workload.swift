@@ -8,8 +8,8 @@ extension Load {
                 + "and the others wait"),
         Option(
             "rate", .text("N/TIME"),
-            "of all clients together. Requests arrive at random (10/s); jobs are due regularly, as with 1/5m "
-                + "(one after the other)"),
+            "total rate of all clients. Requests arrive at random (10/s). Jobs are due at fixed times, as with 1/5m; "
+                + "without a rate, they run one after the other"),
         Option(
             "work", .text("TIME"),
             "time under the lock, or a range such as 10ms..2s (requests 50ms, job 1m, leader forever)"),

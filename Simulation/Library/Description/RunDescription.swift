@@ -132,7 +132,7 @@ extension RunDescription {
     package func applySettings(to options: inout SimulationOptions) throws {
         for setting in RunSetting.all where settings[setting.name] != nil {
             try setting.apply(value(setting.name, default: setting.defaultValue), &options)
-            // The own settings of a random client would override it.
+            // A profile gives some clients their own settings, which would override this one.
             options.clientSettings = []
         }
         guard options.stores.count <= options.nodes else {

@@ -29,7 +29,7 @@ struct RunSetting: Sendable {
         },
         RunSetting(
             name: "store", placeholder: "NAME", defaultValue: "redis",
-            help: "redis, postgresql, mariadb or etcd; redis+etcd gives the nodes each in turn"
+            help: "redis, postgresql, mariadb or etcd; with redis+etcd, the nodes alternate"
         ) { value, options in
             let stores: [NodeStore] = try value.parts(separatedBy: "+").map { try $0.choice() }
             options.stores = stores == [.redis] ? [] : stores

@@ -49,7 +49,7 @@ package struct Experiment: Sendable {
 
     /// Throws if any cell cannot be run.
     package init(_ description: RunDescription, axes: [Axis], seeds: Int) throws {
-        // `for` and `kill.for` name the same.
+        // `for` and `kill.for` are two names for one axis.
         let areDistinct = axes.allSatisfy { axis in axes.count { ".\($0.name)".hasSuffix(".\(axis.name)") } == 1 }
         guard axes.count <= 2, areDistinct else {
             throw UsageError("--vary can be given at most twice, for different things")
@@ -115,7 +115,7 @@ package struct Experiment: Sendable {
         }
         description.faults = needed.reversed()
         let shorter = description.setting("duration", to: nil)
-        let isShorter = try (try? shorter.duration()) ?? .max < description.duration()
+        let isShorter = try shorter.duration() < description.duration()
         return isShorter && showsSymptom(shorter) ? shorter : description
     }
 
@@ -141,6 +141,11 @@ extension Experiment.Axis {
             throw UsageError(
                 "cannot vary '\(name)'. Name a setting such as ttl, or a fault of this run and one of its parts, as in "
                     + "failover.for; the parts are \(keys.sorted().alternatives)")
+        }
+        guard Set(indices.map { base.faults[$0].part(key) }).count == 1 else {
+            throw UsageError(
+                "--vary \(name) would change several faults that differ in `\(key)`; give them the same value, or keep one"
+            )
         }
         var description = description
         for index in indices { description.faults[index].set(key, to: value) }

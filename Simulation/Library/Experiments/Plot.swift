@@ -1,3 +1,5 @@
+import RedlockCommandSupport
+
 /// Lines with error bars over a few points, as one SVG file. It is readable on white and on black, and without
 /// distinguishing colours. The same values give the same bytes.
 struct Plot {
@@ -87,7 +89,7 @@ struct Plot {
     private func y(_ value: Double) -> Double { Self.top + Self.height * (1 - value / scaleEnd) }
 
     private var axes: String {
-        var text = label(title.capitalizedSentence, Self.left, 18, "start", "title")
+        var text = label(title.capitalizedFirst, Self.left, 18, "start", "title")
         for step in 0...4 {
             let value = scaleEnd * Double(step) / 4
             text += rule(step == 0 ? "axis" : "grid", (Self.left, y(value)), (Self.left + width, y(value)))

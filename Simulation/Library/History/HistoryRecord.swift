@@ -121,7 +121,7 @@ package struct HistoryRecord: Sendable {
         /// A client's process, or the run, only asks to be called again.
         case noProgress(String)
         /// An assumption broke in a way that no other record shows.
-        case broke(Assumption, String)
+        case broke(Assumption)
 
         // MARK: The protected resource
 

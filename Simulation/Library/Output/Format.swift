@@ -77,10 +77,6 @@ package enum Format {
     }
 }
 
-extension String {
-    var capitalizedSentence: String { prefix(1).uppercased() + dropFirst() }
-}
-
 // The simulator counts nodes and clients from 0, and people count them from 1.
 extension DefaultStringInterpolation {
     package mutating func appendInterpolation(node index: Int) { appendLiteral("node " + String(index + 1)) }

@@ -17,7 +17,7 @@ extension RunReport {
         var resource = -1
     }
 
-    /// The most leases, keys and events on a page, which a browser still draws quickly.
+    /// The most leases, keys and events on a page.
     static let spanLimit = 20_000
 
     package var html: String {

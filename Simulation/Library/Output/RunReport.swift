@@ -18,7 +18,7 @@ package struct RunReport: Sendable {
 
     private var measured: Measurements { outcome.measurements }
 
-    /// The worst thing that happened, as a title.
+    /// What went wrong, the worst first, as a title.
     package var headline: String {
         let waits = schedule.options.load.map { $0.wait > 0 } == true
         let findings = [
@@ -35,7 +35,7 @@ package struct RunReport: Sendable {
         ].filter(\.0).map(\.1)
         return findings.isEmpty
             ? "No second holder, no lost lock and no failed request"
-            : findings.joined(separator: "; ").capitalizedSentence
+            : findings.joined(separator: "; ").capitalizedFirst
     }
 
     private var outage: String {

@@ -73,7 +73,7 @@ extension Scenario {
                 $0.then(.release, 1, at: 800)
             },
             Scenario(
-                "gc-pause-before-check", "a holder is paused beyond its ttl, then checks its lease before it writes",
+                "gc-pause-before-check", "a holder is paused beyond its TTL, then checks its lease before it writes",
                 grants: 2,
                 marks: [.writeRefusedByCheck]
             ) {
@@ -91,7 +91,7 @@ extension Scenario {
                 $0.acquire(1, at: 200, wait: 5_000)
             },
             Scenario(
-                "client-suspend", "a holder's machine is suspended beyond the ttl", grants: 2,
+                "client-suspend", "a holder's machine is suspended beyond the TTL", grants: 2,
                 marks: [.writeRefusedByCheck]
             ) {
                 $0.acquire(0, at: 100)
@@ -100,7 +100,7 @@ extension Scenario {
                 $0.then(.write, 0, at: 3_500)
             },
             Scenario(
-                "client-crash-holding", "a holder crashes; the other client gets the lock after the ttl", grants: 2,
+                "client-crash-holding", "a holder crashes; the other client gets the lock after the TTL", grants: 2,
                 marks: [.clientCrashedHolding]
             ) {
                 $0.acquire(0, at: 100, autoRenew: true)

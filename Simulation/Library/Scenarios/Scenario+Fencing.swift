@@ -14,7 +14,7 @@ extension Scenario {
                 $0.then(.write, 1, at: 3_000, delay: 1)
             },
             Scenario(
-                "fencing-clock-behind", "the second holder's clock is an hour behind: its number is raised", grants: 2,
+                "fencing-clock-behind", "the second holder's clock is an hour behind: its token is raised", grants: 2,
                 marks: [.fencingTokenRaised, .writeFenced]
             ) {
                 $0.writeLate()
@@ -23,7 +23,7 @@ extension Scenario {
                 $0.then(.write, 1, at: 3_000, delay: 1)
             },
             Scenario(
-                "fencing-raise-on-bare-majority", "only one of the granting nodes knows the higher number", grants: 2,
+                "fencing-raise-on-bare-majority", "only one of the granting nodes knows the higher token", grants: 2,
                 marks: [.fencingTokenRaised, .quorumExactly]
             ) {
                 $0.fenceAll()
@@ -34,7 +34,8 @@ extension Scenario {
                 $0.acquire(1, at: 1_500, wait: 1_000)
             },
             Scenario(
-                "fencing-memory-lost", "all nodes lose their numbers; synchronized clocks keep the tokens rising",
+                "fencing-memory-lost",
+                "all nodes lose their fencing counters; synchronized clocks keep the tokens rising",
                 grants: 2,
                 marks: [.writeFenced]
             ) {
@@ -80,7 +81,7 @@ extension Scenario {
                 $0.acquire(1, at: 600, wait: 1_000)
             },
             Scenario(
-                "fencing-number-lied", "one node reports the highest possible number; no client adopts it", grants: 3
+                "fencing-number-lied", "one node reports the highest possible token; no client adopts it", grants: 3
             ) {
                 $0.fenceAll()
                 $0.fault(.nodeBadNumber, at: 50, nodes: [1], for: 60_000, amount: Limits.highestFencingToken - 1)

@@ -26,7 +26,8 @@ extension Scenario {
                 $0.acquire(1, at: 1_500)
             },
             Scenario(
-                "eviction-of-numbers", "all nodes evict keys, also numbers; the next holder's wall clock is behind",
+                "eviction-of-numbers",
+                "all nodes evict keys, also fencing counters; the next holder's wall clock is behind",
                 .inconclusive([.fencingOrder], .numbers), grants: 2, marks: [.evicted]
             ) {
                 $0.options.fencedClients = 2
@@ -75,7 +76,7 @@ extension Scenario {
         let stopped = Expectation.inconclusive(doubleGrant, .bootClocks)
         return [
             Scenario(
-                "machine-stopped", "a holder's machine is stopped beyond the ttl; its wall clock reveals this",
+                "machine-stopped", "a holder's machine is stopped beyond the TTL; its wall clock reveals this",
                 stopped, grants: 2, marks: [.inDoubt, .writeRefusedByCheck]
             ) { $0.stopHolder() },
             Scenario(
@@ -141,7 +142,7 @@ extension Scenario {
     static var settings: [Scenario] {
         [
             Scenario(
-                "settings-differ", "two clients with different ttls and node timeouts",
+                "settings-differ", "two clients with different TTLs and node timeouts",
                 grants: 2
             ) {
                 $0.clients { $0.ttl = SimulationOptions.milliseconds(500) }

@@ -44,7 +44,7 @@ extension Scenario {
                 $0.acquire(1, at: 1_500)
             },
             Scenario(
-                "etcd-overtime", "etcd keeps the keys of a client that died longer than their ttl; then they are free",
+                "etcd-overtime", "etcd keeps the keys of a client that died longer than their TTL; then they are free",
                 grants: 2, marks: [.clientCrashedHolding]
             ) {
                 $0.options.stores = [.etcd]

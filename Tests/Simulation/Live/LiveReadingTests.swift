@@ -46,7 +46,7 @@ struct LiveReadingTests {
         }
 
         mutating func breach(_ assumption: Assumption, at: Int64) {
-            records.append(LiveRecord(.breach(assumption.rawValue, "node 0"), at: time(at)))
+            records.append(LiveRecord(.breach(assumption.rawValue), at: time(at)))
         }
 
         func verdict() -> LiveVerdict {
