@@ -23,7 +23,7 @@ struct SweepReport {
     var lines: [String] {
         let headline =
             "\(tally.seedsWithOverlap.count) of \(Format.count(tally.runs, "run")) had two holders. "
-            + "\(bugs.count) showed a bug, and \(tally.inconclusive.count) were outside the guarantee."
+            + "\(bugs.count) showed a bug, and \(tally.inconclusive.count) fell outside the guarantee."
         let findings = bugs.prefix(10).flatMap {
             ["Bug (\($0.violation.oracle.rawValue)): \($0.violation.message)", command(seed: $0.schedule.seed)]
         }
