@@ -60,7 +60,7 @@ struct DescriptionTests {
     @Test(
         "what cannot be applied is refused, with what would work",
         arguments: [
-            ("run --at '1s kill node 1' --at '2s restart node 1'", "end the first fault"),
+            ("run --lock textbook --quarantine auto", "use --lock default"),
             ("run --locks 10001 --rate 1", "to 10000"),
             ("experiment --at '1s kill node 1' --vary for=1s --vary kill.for=2s", "for different things"),
             ("run --profile chaos --latency 150ms --node-timeout 10ms", "needs its own value"),

@@ -100,6 +100,7 @@ package struct FaultSyntax: Sendable {
                 each                     all, each at its own random times
 
             Faults may overlap: a node or a client is down until the last one has ended.
+            A node that is down forever returns with its next restart or failover.
 
             The faults, with their defaults in brackets:
             \(entries.joined(separator: "\n"))

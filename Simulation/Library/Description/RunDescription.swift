@@ -68,22 +68,24 @@ extension RunDescription {
         schedule.options = try simulationOptions()
         schedule.endAt = try duration()
         schedule.healAt = schedule.endAt
-        schedule.faults = try withFixedFaults().faults.map { try $0.fault(in: schedule.options) }
-        try Self.refuseRevivals(in: schedule.faults)
+        let faults = try withFixedFaults().faults.map { try $0.fault(in: schedule.options) }
+        schedule.faults = faults.flatMap { Self.ending($0, atNextRestartIn: faults) }
         return schedule
     }
 
-    /// `kill` without an end, and `restart` later, reads as one outage. But the first fault would outlast the second.
-    private static func refuseRevivals(in faults: [Fault]) throws {
-        var dead: Set<Int> = []
-        for fault in faults where fault.kind.stopsNode {
-            if [.nodeRestart, .nodeWipe, .nodeSlowFailover].contains(fault.kind),
-                let node = fault.nodes.first(where: dead.contains)
-            {
-                throw UsageError(
-                    "\(node: node) is down forever before \"\(fault.sentence)\"; end the first fault with `for`")
+    /// An outage without an end lasts until the next restart or failover of its node.
+    private static func ending(_ outage: Fault, atNextRestartIn faults: [Fault]) -> [Fault] {
+        guard outage.kind.stopsNode, outage.duration == Load.forever else { return [outage] }
+        let restarts = faults.filter {
+            [.nodeRestart, .nodeWipe, .nodeSlowFailover].contains($0.kind) && $0.at > outage.at
+        }
+        return outage.nodes.map { node in
+            var outage = outage
+            outage.nodes = [node]
+            if let restart = restarts.first(where: { $0.nodes.contains(node) }) {
+                outage.duration = restart.at - outage.at
             }
-            if fault.duration == Load.forever { dead.formUnion(fault.nodes) }
+            return outage
         }
     }
 
@@ -139,6 +141,9 @@ extension RunDescription {
             throw UsageError("--store names \(options.stores.count) nodes, but --nodes is \(options.nodes)")
         }
         guard options.ttl >= options.shortestRequest else { throw UsageError("etcd needs a --ttl of at least 5s") }
+        if settings["lock"] == "textbook" {
+            try refuse(["quarantine", "clock-watch"], because: "the textbook lock has none; use --lock default")
+        }
         if !options.has(.redis) { try refuse(["persistence"], because: "it applies to Redis nodes only") }
     }
 }

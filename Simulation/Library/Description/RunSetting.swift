@@ -15,7 +15,7 @@ struct RunSetting: Sendable {
         return Option(name, .text(placeholder), "\(help) (\(defaultValue))")
     }
 
-    /// In the order in which they are applied, so `quarantine` overrides `lock`.
+    /// In the order in which they are applied: `fencing` needs the number of `clients`.
     static let all = deployment + lock
 
     static let names = all.map(\.name) + (Load.options + randomness).map(\.name)
