@@ -3,6 +3,7 @@ struct ClientReport: Hashable, Sendable {
     enum Kind: String, Sendable {
         /// All nodes are connected.
         case ready
+        /// `other` is the time since the request arrived.
         case asked
         /// `value` is the end of validity, `other` the fencing token, zero for none.
         case granted

@@ -21,6 +21,8 @@ final class Contender: Sendable {
         var request: Task<Void, Never>?
         var holding: Holding?
         var reportedEnd: Int64 = 0
+        /// When the current request of a load arrived.
+        var arrivedAt: Int64?
         var isStopping = false
         var random: Randomness
     }
@@ -71,6 +73,7 @@ final class Contender: Sendable {
         var asked = ClientReport(.asked, at: MachineClock.now(), worker: number)
         asked.resource = resource
         asked.value = asked.at + wait
+        asked.other = state.withLock { $0.arrivedAt }.map { asked.at - $0 } ?? 0
         output.write(asked)
         do {
             let lease = try await redlock.acquire(
@@ -204,6 +207,7 @@ final class Contender: Sendable {
             let next = state.withLock({ arrivals.next(at: MachineClock.now() - start, using: &$0.random) })
         {
             await sleep(until: start + next.at)
+            state.withLock { $0.arrivedAt = start + next.at }
             acquire(next.resource, ttl: options.ttl, wait: load.wait, autoRenew: options.autoRenewing > 0)
             await state.withLock { $0.request }?.value
             let end = MachineClock.now() + state.withLock { $0.random.within(load.work) }

@@ -178,7 +178,9 @@ struct LiveReading {
         switch report.kind {
         case .ready, .ended: return
         case .asked:
-            return add(.asked(caller: caller, HistoryRecord.Request(resource: report.resource)), at: report.at)
+            return add(
+                .asked(caller: caller, HistoryRecord.Request(resource: report.resource, delay: report.other)),
+                at: report.at)
         case .errorReply:
             verdict.outcome.marks.insert(.errorReply)
             return

@@ -67,6 +67,11 @@ struct TruthTests {
             ("--work 2s --at '2s restart node 1' --duration 45s", 37),
             ("--work 2s --at '2s restart node 1' --duration 45s --quarantine 7s", 8),
             ("--workload leader --at '2s kill client 1' --duration 45s", 28),
+            ("--workload leader --at '2s pause client 1' --duration 45s", 28),
+            ("--workload leader --at '2s pause client 1 for 5s' --at '9s pause client 1 for 3s' --duration 15s", 5),
+            ("--rate 10/s --at '2s kill client all for 6s' --duration 12s", 6),
+            ("--rate 10/s --at '2s pause client all for 6s' --duration 12s", 6),
+            ("--rate 10/s --at '2s kill node 1' --at '6s restart node 1' --duration 15s", 8),
             ("--workload job --rate 1/30s --work 1s --wait 0s --lock textbook --at '25s kill node 1 for 10s'", 0),
         ])
     func pause(description: String, seconds: Double) async throws {
@@ -80,6 +85,16 @@ struct TruthTests {
             "run --nodes 1 --workload job --rate 1/3s --wait 0s --clients 2 --at '1s evict node 1' --duration 9s")
         #expect(result.count("overlaps") == 1 && result.count("lost_locks") == 1)
         #expect(abs(try result.seconds("overlap") - 2) < 0.1)
+    }
+
+    @Test("a request counts from its arrival: it fails if all clients are dead, and waits for a paused one")
+    func stoppedClients() async throws {
+        let run = "run --nodes 1 --rate 20/s --duration 12s --at"
+        let killed = try await Simulator().result("\(run) '1s kill client all for 10s'")
+        #expect((160...240).contains(try #require(killed.count("failed_requests"))))
+        let paused = try await Simulator().result("\(run) '1s pause client all for 10s'")
+        #expect(abs(try paused.seconds("latency_p99") - 10) < 0.5)
+        #expect(paused.count("failed_requests") == 0 && paused.count("requests") == killed.count("requests"))
     }
 
     @Test("requests arrive at their rate during an outage too, and take one round trip otherwise")

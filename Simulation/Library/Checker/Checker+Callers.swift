@@ -7,7 +7,7 @@ extension Checker {
         switch what {
         case .asked(let caller, let request):
             tickets += 1
-            findings.measurements.requests += 1
+            measureCall()
             callers[caller].phase = .waiting
             callers[caller].resource = request.resource
             callers[caller].ticket = tickets

@@ -113,7 +113,7 @@ extension Checker {
             return recomputeEnd(hold)
         }
         guard holders.all[hold].isOpen else { return }
-        closeHold(hold, "in doubt")
+        closeHold(hold, "shortened after a clock jump")
         holders.all[hold].isInDoubt = true
     }
 

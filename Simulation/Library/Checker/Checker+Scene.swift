@@ -492,6 +492,7 @@ extension Checker {
             } else if clients[client].pauses == 0 {
                 clients[client].pausedTime += now - clients[client].pausedSince
             }
+            measurePauseOrResume(of: client)
         case .clientShutsDown(let client): clients[client].isShuttingDown = true
         default: break
         }

@@ -93,6 +93,7 @@ package struct Checker: Sendable {
         uses = Array(repeating: UseRecords(), count: resources)
         turns = Array(repeating: Turns(), count: resources)
         checkOptions()
+        expectArrivals(of: schedule)
     }
 
     /// Takes the next record. Records must come in order of time.
@@ -131,6 +132,7 @@ package struct Checker: Sendable {
         let subject = Int(item.subject)
         switch item.kind {
         case .beliefEnd: beliefMayEnd(subject)
+        case .requestArrival: measureArrival()
         case .orphanCheck: checkOrphans(of: subject)
         case .clockCheck: item.number == 0 ? checkClockWatch(subject) : checkAnswered(subject)
         default: break

@@ -9,11 +9,11 @@ package struct Measurements: Sendable {
     /// The grants that ended before their work did: by a loss, by their expiry, or with their process.
     var lostGrants: Set<Int> = []
     package var requests = 0
-    /// Requests that got no decision from a quorum.
+    /// Requests that got no decision from a quorum, or that found all clients dead.
     package var failedRequests = 0
     /// Requests that another holder kept out, or that their callers cancelled.
     package var declinedRequests = 0
-    /// The time from request to grant, for each grant.
+    /// The time from the arrival of the request to the grant, for each grant.
     package var latencies: [Int64] = []
     /// When each lease was valid.
     var leases: [ClosedRange<Int64>] = []
@@ -45,8 +45,8 @@ package struct Measurements: Sendable {
 
 /// Finds the longest time without a grant.
 ///
-/// An outage begins when a client asks for a lock that nobody holds, and ends with the next grant. A gap in which nobody asks
-/// belongs to it only if the next request fails too. So a rare job does not make a short outage look long.
+/// An outage begins when a client asks for a lock that no running client holds, and ends with the next grant. A gap in which
+/// nobody asks belongs to it only if the next request fails too. So a rare job does not make a short outage look long.
 struct OutageTimer: Sendable {
     private(set) var longest: Int64 = 0
     private var length: Int64 = 0
@@ -81,21 +81,52 @@ extension Checker {
     /// Must be called when a lock begins or ceases to be wanted or held.
     mutating func updateOutage() {
         let isWanted = callers.indices.contains {
-            callers[$0].phase == .waiting && holders.believers[callers[$0].resource].isEmpty
+            callers[$0].phase == .waiting && !hasRunningHolder(callers[$0].resource)
         }
         findings.measurements.outage.update(isWanted: isWanted, at: now)
+    }
+
+    private func hasRunningHolder(_ resource: Int) -> Bool {
+        holders.believers[resource].contains { clients[holders.all[$0].client].pauses == 0 }
+    }
+
+    /// Requests that come at a rate count from their arrival, even if no client gets to ask for their lock.
+    mutating func expectArrivals(of schedule: Schedule) {
+        guard let load = options.load, load.interval != nil else { return }
+        for request in load.requests(in: schedule) { checks.add(.requestArrival, request.resource, at: request.at) }
+    }
+
+    mutating func measureArrival() {
+        findings.measurements.requests += 1
+        let alive = clients.indices.lazy.filter { [faults, now] in faults.inForce(.clientCrash, on: $0, at: now) == nil
+        }
+        guard alive.allSatisfy({ clients[$0].pauses > 0 }) else { return }
+        if alive.isEmpty { findings.measurements.failedRequests += 1 }
+        updateOutage()
+        findings.measurements.outage.recordFailure()
+    }
+
+    mutating func measureCall() {
+        if options.load?.interval == nil { findings.measurements.requests += 1 }
+    }
+
+    /// A holder that resumes in time ends the outage, as a grant does.
+    mutating func measurePauseOrResume(of client: Int) {
+        updateOutage()
+        let isHolder = holders.open().contains { holders.all[$0].client == client }
+        if isHolder, clients[client].pauses == 0 { findings.measurements.outage.recordGrant() }
     }
 
     mutating func measureGrant(to caller: Int) {
         updateOutage()
         findings.measurements.outage.recordGrant()
-        findings.measurements.latencies.append(now - callers[caller].askedAt)
+        findings.measurements.latencies.append(now - callers[caller].askedAt + callers[caller].request.delay)
     }
 
     mutating func measureRefusal(to caller: Int, isFailure: Bool) {
         if isFailure { findings.measurements.failedRequests += 1 } else { findings.measurements.declinedRequests += 1 }
         // The key of a dead holder keeps requests out too.
-        if holders.believers[callers[caller].resource].isEmpty { findings.measurements.outage.recordFailure() }
+        if !hasRunningHolder(callers[caller].resource) { findings.measurements.outage.recordFailure() }
     }
 
     mutating func measureEnd(ofHold index: Int, at end: Int64) {

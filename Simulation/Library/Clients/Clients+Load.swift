@@ -5,6 +5,7 @@ extension Clients {
         var state = workers[worker]
         guard let arrival = state.arrivals?.next(at: timeline.now, using: &state.random) else { return }
         state.resource = arrival.resource
+        state.arrivedAt = arrival.at
         workers[worker] = state
         plan(worker, in: max(arrival.at - timeline.now, 1), &timeline)
     }

@@ -113,7 +113,7 @@ extension Clients {
                     resource: resource, deadline: request.deadline, maximumHold: request.maximumHold,
                     maximumAttempts: request.maximumAttempts, minimumHold: request.minimumHold, mode: request.mode,
                     names: names.reduce(0) { $0 | 1 << UInt32($1) }, wall: request.wallClock,
-                    renews: request.autoRenew)))
+                    renews: request.autoRenew, delay: workers[worker].arrivedAt.map { timeline.now - $0 } ?? 0)))
         feed(.acquire(lock, asPassedOn(request)), to: client, &network, &timeline)
     }
 

@@ -16,6 +16,8 @@ struct Worker: Sendable {
     var random: Randomness
     /// Its coming requests, if it follows a ``Load``.
     var arrivals: Arrivals?
+    /// When its current request of that load arrived.
+    var arrivedAt: Int64?
     var phase = Phase.thinking
     var resource = 0
     var lock: LockID?

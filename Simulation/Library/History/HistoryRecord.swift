@@ -164,11 +164,13 @@ package struct HistoryRecord: Sendable {
         package var wall: WallClockReading?
         /// Whether its lease renews itself.
         package var renews = false
+        /// The nanoseconds between the arrival of the request and this call, in which its client was paused or busy.
+        package var delay: Int64 = 0
 
         package init(
             resource: Int, deadline: Instant = .distantFuture, maximumHold: Nanoseconds? = nil,
             maximumAttempts: Int? = nil, minimumHold: Nanoseconds? = nil, mode: Mode = .exclusive, names: UInt32 = 0,
-            wall: WallClockReading? = nil, renews: Bool = false
+            wall: WallClockReading? = nil, renews: Bool = false, delay: Int64 = 0
         ) {
             self.resource = resource
             self.deadline = deadline
@@ -179,6 +181,7 @@ package struct HistoryRecord: Sendable {
             self.names = names
             self.wall = wall
             self.renews = renews
+            self.delay = delay
         }
     }
 

@@ -24,8 +24,8 @@ package struct Load: Hashable, Sendable {
     package let wait: Int64
     package let end: Int64
 
-    /// The requests of each worker. As behind a load balancer, they go in turn to the clients that are not killed.
-    package func arrivals(in schedule: Schedule) -> [Arrivals] {
+    /// When requests arrive, and for which lock. Without a rate, these are only the first request of each client.
+    func requests(in schedule: Schedule) -> [Arrival] {
         let options = schedule.options
         var random = Randomness(seed: schedule.seed, .workload, -1)
         // Without a rate, the first client has connected and won before the next one asks.
@@ -36,26 +36,36 @@ package struct Load: Hashable, Sendable {
             case (let interval?, _): Array(stride(from: Self.firstJob, to: end, by: Int(interval)))
             case (nil, _): (0..<Int64(options.clients)).map { Self.firstJob + $0 * stagger }
             }
+        return times.map { Arrival(at: $0, resource: Int(random.below(Int64(options.resources)))) }
+    }
+
+    /// The requests of each worker. As behind a load balancer, they go in turn to the clients that are not killed.
+    package func arrivals(in schedule: Schedule) -> [Arrivals] {
+        let options = schedule.options
         var arrivals = Array(repeating: Arrivals(repeats: interval == nil), count: options.workers)
         let crashes = schedule.faults.filter { $0.kind == .clientCrash && interval != nil }
         var counts = Array(repeating: 0, count: options.clients)
-        for (index, time) in times.enumerated() {
-            let resource = Int(random.below(Int64(options.resources)))
-            let running = counts.indices.filter { crashes.inForce(.clientCrash, on: $0, at: time) == nil }
+        for (index, request) in requests(in: schedule).enumerated() {
+            let running = counts.indices.filter { crashes.inForce(.clientCrash, on: $0, at: request.at) == nil }
             guard !running.isEmpty else { continue }
             let client = running[index % running.count]
-            arrivals[client * options.workersPerClient + counts[client] % options.workersPerClient].planned.append(
-                (time, resource))
+            let worker = client * options.workersPerClient + counts[client] % options.workersPerClient
+            arrivals[worker].planned.append(request)
             counts[client] += 1
         }
         return arrivals
     }
 }
 
+package struct Arrival: Sendable {
+    package let at: Int64
+    package let resource: Int
+}
+
 /// When one worker asks for which lock.
 package struct Arrivals: Sendable {
     fileprivate let repeats: Bool
-    fileprivate var planned: ArraySlice<(at: Int64, resource: Int)> = []
+    fileprivate var planned: ArraySlice<Arrival> = []
 
     /// The requests of a process that starts at this time.
     package func starting(at time: Int64) -> Arrivals {
@@ -63,9 +73,9 @@ package struct Arrivals: Sendable {
     }
 
     /// Takes the next request, which may be overdue. Without a rate, it follows after the pause that `Redlock.lead` makes.
-    package mutating func next(at now: Int64, using random: inout Randomness) -> (at: Int64, resource: Int)? {
+    package mutating func next(at now: Int64, using random: inout Randomness) -> Arrival? {
         guard planned.isEmpty, repeats else { return planned.popFirst() }
-        return (now + Format.second + random.below(Format.second / 2), 0)
+        return Arrival(at: now + Format.second + random.below(Format.second / 2), resource: 0)
     }
 }
 

@@ -37,6 +37,8 @@ struct EventQueue: Sendable {
         case nextLists
         /// A short-lived process ends, and another begins.
         case lifetimeOver
+        /// A request of a ``Load`` reaches the service; a resource.
+        case requestArrival
     }
 
     struct Item: Sendable {

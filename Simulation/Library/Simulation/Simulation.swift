@@ -96,7 +96,7 @@ package struct Simulation {
         case .heal: timeline.record(.healed)
         case .end: timeline.isOver = true
         // Only the checker's own queue has these.
-        case .beliefEnd, .orphanCheck, .clockCheck: break
+        case .beliefEnd, .orphanCheck, .clockCheck, .requestArrival: break
         }
     }
 
