@@ -87,11 +87,31 @@ struct TruthTests {
         #expect(abs(try result.seconds("overlap") - 2) < 0.1)
     }
 
+    @Test("a restart ends the outage of its own node only")
+    func restart() async throws {
+        let result = try await Simulator().result(
+            "run --nodes 3 --lock textbook --rate 10/s --at '2s kill node 1,2' --at '4s restart node 3' --duration 12s")
+        #expect(try result.seconds("longest_without_grant") > 9)
+    }
+
+    @Test("time with two holders counts once as held")
+    func heldTime() { #expect(Measurements(leases: [0...4, 2...6, 3...5, 8...9]).heldTime == 7) }
+
+    @Test("the runs of a cell have consecutive seeds")
+    func seeds() throws {
+        let experiment = try Experiment(RunDescription([("seed", "7")]), axes: [.init("nodes=1,3")], seeds: 2)
+        #expect(try (0..<4).map { try experiment.description(ofRun: $0).seed() } == [7, 8, 7, 8])
+    }
+
     @Test("a request counts from its arrival: it fails if all clients are dead, and waits for a paused one")
     func stoppedClients() async throws {
         let run = "run --nodes 1 --rate 20/s --duration 12s --at"
         let killed = try await Simulator().result("\(run) '1s kill client all for 10s'")
         #expect((160...240).contains(try #require(killed.count("failed_requests"))))
+        let waiting = try await Simulator().result(
+            "run --nodes 1 --clients 1 --rate 20/s --duration 12s --at '1s pause client 1 for 6s' --at '6s kill client 1 for 2s'"
+        )
+        #expect(try waiting.seconds("latency_p99") < 1, "a new process does not serve the requests of a dead one")
         let paused = try await Simulator().result("\(run) '1s pause client all for 10s'")
         #expect(abs(try paused.seconds("latency_p99") - 10) < 0.5)
         #expect(paused.count("failed_requests") == 0 && paused.count("requests") == killed.count("requests"))
