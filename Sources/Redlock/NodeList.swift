@@ -65,7 +65,7 @@ private enum NodeList {
                 throw RedlockError(
                     .invalidArgument,
                     "entry \(nodes.count + 1) of \(name) is empty; write one comma between two nodes, and none before "
-                        + "the first or behind the last")
+                        + "the first or after the last")
             }
             var texts = entries.map { String(Substring($0)) }
             if nodes.count > first, let text = texts.first, isMember(text, of: nodes[nodes.count - 1]) {
@@ -76,7 +76,7 @@ private enum NodeList {
     }
 
     static func isMember(_ entry: String, of url: String) -> Bool {
-        NodeAddress.hasMembers(url) && !url.contains("?") && !entry.contains("://") && !entry.contains("@")
+        NodeAddress.endsInMembers(url) && !entry.contains("://") && !entry.contains("@")
     }
 
     static func withoutSpaces(_ line: Substring.UTF8View) -> Substring.UTF8View {

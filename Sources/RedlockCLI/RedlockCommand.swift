@@ -10,11 +10,11 @@ package enum RedlockCommand {
             HandOverCommand.subcommand,
             DoctorCommand.subcommand, InitCommand.subcommand, TicketCommands.acquire, TicketCommands.extend,
             TicketCommands.release,
-            admin.asSubcommand("admin"),
+            admin.asSubcommand("admin"), URLHelp.subcommand,
         ])
 
     private static let admin = Program(
-        "redlock admin", summary: "has the rare operations on the nodes", version: version,
+        "redlock admin", summary: "runs rare maintenance tasks on the nodes", version: version,
         [CarryOverCommand.subcommand, ForgetCountersCommand.subcommand])
 
     /// The inherited state of the process. It must be used before anything else.

@@ -43,7 +43,7 @@ package struct NodeLists: Sendable {
         }
         guard parts.allSatisfy({ !$0.isEmpty }) else {
             throw error(
-                "no node stands \(parts[0].isEmpty ? "before" : "behind") '\(separator)'; it stands between the old list of "
+                "no node is given \(parts[0].isEmpty ? "before" : "after") '\(separator)'; it goes between the old list of "
                     + "nodes and the new one")
         }
         if let long = parts.first(where: { $0.count > Limits.nodes }) {

@@ -53,7 +53,7 @@ package final class RenewingLinks: NodeLinks {
             links.connect(node, handler)
         } else {
             nodes[node].waiting = handler
-            if nodes[node].isFetching { handler(.complained("its credentials have not come yet")) }
+            if nodes[node].isFetching { handler(.complained("waiting for its credentials")) }
         }
         if !nodes[node].isFetching { fetch(node) }
     }

@@ -50,25 +50,4 @@ extension NodeAddress {
             throw ParseError(description: "the node \(self): \(error)")
         }
     }
-
-    /// Takes the option `password-file`, and the user that goes with it, out of the part of a URL after the scheme. Returns nil if
-    /// there is no such option.
-    static func withoutPasswordFile(
-        _ rest: Substring, url: String
-    ) throws(ParseError) -> (rest: Substring, user: String?, file: String)? {
-        let name = "password-file="
-        guard let mark = rest.firstIndex(of: "?") else { return nil }
-        // The path of the file may have an @.
-        let (user, location) = rest.hasPrefix("/") ? (nil, rest[..<mark]) : splitAtLastAt(rest[..<mark])
-        var options = rest[mark...].dropFirst().split(separator: "&")
-        guard let index = options.firstIndex(where: { $0.hasPrefix(name) }) else { return nil }
-        let file = try percentDecoded(options.remove(at: index).dropFirst(name.count), url: url)
-        guard !file.isEmpty else { throw error(url, "the option password-file has no value") }
-        guard user?.contains(":") != true else {
-            throw error(url, "give either a password or password-file; with the file, write user@host")
-        }
-        let decoded = try percentDecoded(user ?? "", url: url)
-        let query = options.isEmpty ? "" : "?" + options.joined(separator: "&")
-        return (location + query, decoded.isEmpty ? nil : decoded, file)
-    }
 }

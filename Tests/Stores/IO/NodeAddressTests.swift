@@ -88,10 +88,6 @@ import Testing
                 "://localhost", "'://localhost'",
                 "redis://, rediss://, redis+sentinel://, redis+cluster://, unix://, postgres://, mysql:// or etcd://"
             ),
-            (
-                "rediss://localhost?x=y", "'rediss://localhost?x=…'",
-                TLSSettings.isSupported ? "unknown option 'x'" : "--traits TLS"
-            ),
             ("redis://", "'redis://'", "the host is missing"),
             ("redis://:7001", "'redis://:7001'", "the host is missing"),
             ("redis:///1", "'redis:///1'", "the host is missing"),
@@ -107,12 +103,9 @@ import Testing
             ("redis://[::1", "'redis://[::1'", "closing ]"),
             ("redis://::1", "'redis://::1'", "brackets"),
             ("redis://h 1", "'redis://h 1'", "no spaces"),
-            ("redis://|", "'redis://|'", "'|' is no part of a host"),
+            ("redis://|", "'redis://|'", "'|'"),
             ("redis://h\n", #"'redis://h\n'"#, "no spaces or control characters"),
             ("redis://h\u{202e}", #"'redis://h\u{202e}'"#, "no spaces or control characters"),
-            ("redis://:p#w@h:1", "'redis://…@h:1'", "write # as %23"),
-            ("redis://me:p?w@h:1", "'redis://…@h:1'", "write ? as %3F"),
-            ("redis://:p?#w@h", "'redis://…@h'", "write ? as %3F"),
             ("redis://:p#w", "'redis://:…'", "write # as %23"),
             ("redis://:p/w", "'redis://:…'", "/ as %2F"),
             ("redis://:p@w/x", "'redis://…@w/…'", "/ as %2F"),
@@ -120,23 +113,20 @@ import Testing
             ("redis://:5%@h", "'redis://…@h'", "write a literal % as %25"),
             ("redis://:5%ff@h", "'redis://…@h'", "write a literal % as %25"),
             ("unix://:p@/run/a@b", "'unix://…@b'", "write @ as %40"),
-            ("unix:///s\u{1b}?x", #"'unix:///s\u{1b}?…'"#, "?db=number"),
+            ("unix:///s\u{1b}?x", #"'unix:///s\u{1b}?…'"#, "NAME=VALUE"),
             ("redis://h/one", "the database 'one'", "0 to 65535"),
             ("redis://h/-1", "the database '-1'", "0 to 65535"),
             ("redis://h/+1", "the database '+1'", "0 to 65535"),
             ("redis://h/65536", "the database '65536'", "0 to 65535"),
             ("redis://h/1/", "the database '1/'", "0 to 65535"),
-            ("redis://h?db=1", "'redis://h?db=1'", "write the database as a path"),
-            ("redis://h#1", "'redis://h#1'", "the only option here is"),
+            ("redis://h#1", "'redis://h#1'", "#"),
             ("unix://run/redis.sock", "'unix://run/redis.sock'", "absolute"),
             ("unix://", "'unix://'", "absolute"),
-            ("unix:///s?x=1", "'unix:///s?x=…'", "?db=number"),
-            ("unix:///s?db=", "the database ''", "0 to 65535"),
             ("unix:///s?db=x", "the database 'x'", "0 to 65535"),
             ("unix:///s%zz", "'unix:///s%zz'", "two hexadecimal digits"),
             ("unix:///s%f", "'unix:///s%f'", "two hexadecimal digits"),
             ("unix:///s%ff", "'unix:///s%ff'", "not valid UTF-8"),
-            ("unix:///s%00", "'unix:///s%00'", "none of them zero"),
+            ("unix:///s%00", "'unix:///s%00'", "%00"),
             ("unix:///" + String(repeating: "x", count: 107), "xxx'", "at most 107 bytes"),
         ])
     func invalidURLs(url: String, value: String, rule: String) throws {
@@ -188,18 +178,18 @@ import Testing
         arguments: [
             "redis://:hunter2", "redis://me:hunter2", "me:hunter2", "redis://me:hunter2/1",
             "me:hunter2@host", "redis:me:hunter2@host", "me:hunter2@redis://host", "http://me:hunter2@host",
-            "rediss://me:hunter2@host?x=y", "redis://hunter2@host", "redis://me:hunter2@", "redis://me:hunter2@:1",
+            "rediss://me:hunter2@host?host=y", "redis://hunter2@host", "redis://me:hunter2@", "redis://me:hunter2@:1",
             "redis://me:hunter2@host:0", "redis://me:hunter2@host:x", "redis://me:hunter2@[::1",
             "redis://me:hunter2@[::1]x",
-            "redis://me:hunter2@::1", "redis://me:hunter2@host/x", "redis://me:hunter2@host?db=1",
+            "redis://me:hunter2@::1", "redis://me:hunter2@host/x", "redis://me:hunter2@host?db=x",
             "redis://me:hunter2@host#", "redis://me:hunter2%@host", "redis://me:hunter2%zz@host",
             "redis://me:hunter2%ff@host", "redis://hunter2:@host", "redis://me:hunter2@ho st",
             "redis://me:hunter2@x@host:0", "redis://me:hunter2/x@host:0", "redis://me:hunter2?x@host:0",
-            "redis://me:hunter2@\u{301}host:0", "unix://me:hunter2@run/s", "unix://me:hunter2@/s?x=1",
+            "redis://me:hunter2@\u{301}host:0", "unix://me:hunter2@run/s", "unix://me:hunter2@/s?x",
             "unix://me:hunter2@/s?db=x", "unix://hunter2@/s", "unix://me:hunter2%@/s", "unix://me:hunter2@/s%00",
-            "unix://me:hunter2@", "unix:///s?password=hunter2", "unix:///s?db=0&password=hunter2",
-            "unix://me@/s?password=hunter2", "redis://host?password=hunter2", "redis://host/0?db=1&hunter2",
-            "http://host?password=hunter2", "host?password=hunter2",
+            "unix://me:hunter2@", "unix:///s?passwd=hunter2", "unix:///s?db=0&passwd=hunter2",
+            "unix://me@/s?passwd=hunter2", "redis://host?passwd=hunter2", "redis://host/0?db=1&hunter2",
+            "http://host?passwd=hunter2", "host?passwd=hunter2",
         ])
     func passwords(url: String) throws {
         let error = try #require(throws: NodeAddress.ParseError.self) { try NodeAddress(url) }
@@ -236,11 +226,10 @@ extension NodeAddressTests {
     @Test(
         "a wrong option of a rediss URL is refused by its name",
         arguments: [
-            ("rediss://h?ca=", "the option ca has no value"), ("rediss://h?ca", "the option ca has no value"),
+            ("rediss://h?ca=", "the option ca has no value"), ("rediss://h?ca", "NAME=VALUE"),
             ("rediss://h?ca=%zz", "two hexadecimal digits"), ("rediss://h?cert=c", "give both options cert and key"),
-            ("rediss://h?key=k", "give both options cert and key"), ("rediss://h?CA=a", "unknown option 'CA'"),
-            ("rediss://h?accept-any-certificate=yes", "the only value of accept-any-certificate is unsafe"),
-            ("redis://h?ca=a", "the only option here is"),
+            ("rediss://h?key=k", "give both options cert and key"),
+            ("rediss://h?accept-any-certificate=yes", "=unsafe"),
         ])
     func wrongOptions(url: String, rule: String) throws {
         let error = try #require(throws: NodeAddress.ParseError.self) { try NodeAddress(url) }

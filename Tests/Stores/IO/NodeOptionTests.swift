@@ -19,13 +19,12 @@ struct NodeOptionTests {
         [("redis://me:secret@h?password-file=/a", "either a password"), ("redis://h?password-file=", "no value")]
         + (Store.etcd.isBuilt
             ? [
-                ("etcd://h?password-file=/a", "user is missing"), ("etcd://h?password=a@secret", "before the host"),
+                ("etcd://h?password-file=/a", "user is missing"), ("etcd://h?password=a@secret", "%40"),
                 ("etcd://a,,b", "host is missing"),
-                ("etcd://a,b,c,d,e,f,g,h,i,j", "at most 9"), ("etcd://h?sslmode=require", "unknown option"),
+                ("etcd://a,b,c,d,e,f,g,h,i,j", "at most 9"), ("etcd://h?sslmode=require", "'sslmode'"),
             ] : [])
         + (Store.postgreSQL.isBuilt
             ? [
-                ("postgres://a,b/locks", "name one host"),
                 ("postgres://h/locks?sslmode=maybe", "verify-ca or verify-full"),
                 ("postgres://h/locks?sslmode=prefer&ca=a", "require or stricter"),
             ] : [])

@@ -1,0 +1,224 @@
+internal import RedlockPlatform
+
+// All stores share one form of URL: `scheme://[user:password@]hosts[/path][?options]`.
+
+extension NodeAddress {
+    /// Says what is wrong with a URL and how to write it. Never contains a password.
+    package struct ParseError: Error, Hashable, CustomStringConvertible {
+        package var description: String
+
+        package init(description: String) { self.description = description }
+    }
+
+    static func error(_ url: String, _ what: String) -> ParseError {
+        ParseError(description: "'\(withoutSecrets(url))': \(what)")
+    }
+
+    /// Advice on escaping, added to errors that an unescaped character in a password may have caused.
+    static let escapingAdvice = "in a password, write # as %23, ? as %3F, / as %2F, @ as %40, % as %25"
+
+    package init(_ url: String) throws(ParseError) {
+        let parts = try URLParts(url)
+        let store = parts.scheme.store
+        guard store.isBuilt else { throw Self.error(url, store.missing) }
+        let options = try URLOptions(parts)
+        if parts.scheme.layout == .socket {
+            self.init(endpoint: try Self.parseSocket(parts.location, url: url))
+        } else {
+            try self.init(members: parts.hosts, defaultPort: parts.scheme.defaultPort, url: url)
+            guard otherMembers.isEmpty || parts.scheme.hasMembers else {
+                throw Self.error(url, "name one host, the primary; each node has its own URL")
+            }
+        }
+        self.store = store
+        try readPath(of: parts, options: options)
+        try readCredentials(of: parts, options: options)
+        libpqOptions = options.forLibpq
+        try readTLS(of: parts, options: options)
+        ignoredOptions = options.ignored
+    }
+
+    /// Whether the URL may have several hosts with commas between them.
+    package static func hasMembers(_ url: String) -> Bool { (try? URLParts(url))?.scheme.hasMembers ?? false }
+
+    /// Whether a comma after this text would continue its list of hosts.
+    package static func endsInMembers(_ url: String) -> Bool {
+        guard let parts = try? URLParts(url) else { return false }
+        return parts.scheme.hasMembers && parts.hosts.endIndex == url.endIndex
+    }
+
+    private mutating func readPath(of parts: URLParts, options: URLOptions) throws(ParseError) {
+        let url = parts.url
+        switch store {
+        case .redis: try readRedisPath(of: parts, options: options)
+        case .etcd:
+            guard parts.path.isEmpty else { throw Self.error(url, "etcd has no databases; write etcd://host[:port]") }
+        case .postgreSQL, .mariaDB:
+            guard !parts.path.isEmpty else {
+                throw Self.error(url, "the database is missing; write \(store.scheme)://user:password@host/database")
+            }
+            databaseName = try Self.percentDecoded(parts.path, url: url)
+            schema = try Self.parseSchema(options[.schema] ?? "public", url: url)
+        }
+    }
+
+    private mutating func readRedisPath(of parts: URLParts, options: URLOptions) throws(ParseError) {
+        let url = parts.url
+        var path = parts.path
+        switch parts.scheme.layout {
+        case .server: break
+        case .socket: path = ""
+        case .cluster: topology = .cluster
+        case .sentinels:
+            let name = path.prefix { $0 != "/" }
+            guard !name.isEmpty else {
+                throw Self.error(
+                    url, "the name of the primary is missing; write redis+sentinel://a:26379,b:26379,c:26379/NAME")
+            }
+            path = path[name.endIndex...].dropFirst()
+            let credentials = options[.sentinelPassword].map { Secret(user: options[.sentinelUser], password: $0) }
+            topology = .sentinel(name: try Self.percentDecoded(name, url: url), credentials: credentials)
+        }
+        database = try Self.parseDatabase(options.value(of: .database, or: String(path)) ?? "0", url: url)
+    }
+
+    private mutating func readCredentials(of parts: URLParts, options: URLOptions) throws(ParseError) {
+        let url = parts.url
+        user = try options.value(of: .user, or: Self.percentDecoded(parts.user, url: url))
+        password = try options.value(of: .password, or: Self.percentDecoded(parts.password, url: url))
+        passwordFile = options[.passwordFile]
+        guard password == nil || passwordFile == nil else {
+            throw Self.error(url, "give either a password or password-file; with the file, write user@host")
+        }
+        let hasPassword = password != nil || passwordFile != nil
+        // The SQL stores have other ways to sign in, such as certificates and ~/.pgpass.
+        switch store {
+        case .redis where !hasPassword && ![nil, "default"].contains(user):
+            throw Self.error(url, "the password is missing; write user:password@ or :password@")
+        case .etcd where hasPassword != (user != nil):
+            throw Self.error(
+                url, "the \(hasPassword ? "user" : "password") is missing; write etcd://user:password@host")
+        default: break
+        }
+    }
+
+    /// Parses hosts with commas between them.
+    private init(members text: Substring, defaultPort: UInt16, url: String) throws(ParseError) {
+        var members: [Endpoint] = []
+        for authority in text.split(separator: ",", omittingEmptySubsequences: false) {
+            let (host, port) = try Self.parseAuthority(authority, defaultPort: defaultPort, url: url)
+            members.append(.tcp(host: SocketAddress.canonical(host.lowercased()), port: port))
+        }
+        guard members.count <= Self.mostMembers else {
+            throw Self.error(url, "name at most \(Self.mostMembers) members")
+        }
+        guard Set(members).count == members.count else { throw Self.error(url, "name each member once") }
+        // Sorted, so that the node has one name in tickets and lists.
+        members.sort { $0.description < $1.description }
+        self.init(endpoint: members[0], otherMembers: Array(members.dropFirst()))
+    }
+
+    /// Parses `host[:port]`. An IPv6 address must be in brackets.
+    private static func parseAuthority(
+        _ authority: Substring, defaultPort: UInt16, url: String
+    ) throws(ParseError) -> (host: Substring, port: UInt16) {
+        let host: Substring
+        var portText: Substring?
+        if authority.hasPrefix("[") {
+            guard let close = authority.firstIndex(of: "]") else {
+                throw error(url, "the closing ] of the IPv6 address is missing")
+            }
+            host = authority[authority.index(after: authority.startIndex)..<close]
+            let after = authority[authority.index(after: close)...]
+            guard after.isEmpty || after.hasPrefix(":") else {
+                throw error(url, "only :port may follow ]")
+            }
+            portText = after.isEmpty ? nil : after.dropFirst()
+        } else {
+            let parts = authority.split(separator: ":", omittingEmptySubsequences: false)
+            guard parts.count <= 2 else {
+                throw error(url, "write an IPv6 address in brackets: redis://[::1]:6379 (\(escapingAdvice))")
+            }
+            host = parts[0]
+            portText = parts.count == 2 ? parts[1] : nil
+        }
+        guard !host.isEmpty else {
+            throw error(url, "the host is missing; write user:password@host (\(escapingAdvice))")
+        }
+        guard !host.utf8.contains(0x20), host.printable == host else {
+            throw error(url, "a host name must have no spaces or control characters")
+        }
+        // With a host of this name, two lists would count as one, and clients would not exclude each other.
+        guard !host.contains("|") else {
+            throw error(url, "a host name cannot contain '|'; between two lists of nodes, give it as a separate entry")
+        }
+        guard let portText else { return (host, defaultPort) }
+        guard let port = UInt16(portText), port > 0, !portText.hasPrefix("+") else {
+            throw error(
+                url, "the port is not a number from 1 to 65535; an @ must follow a password (\(escapingAdvice))")
+        }
+        return (host, port)
+    }
+
+    private static func parseSocket(_ text: Substring, url: String) throws(ParseError) -> Endpoint {
+        let path = try percentDecoded(text, url: url)
+        guard path.hasPrefix("/") else {
+            throw error(
+                url, "the path of a socket must be absolute: unix:///run/redis.sock; write @ as %40 (\(escapingAdvice))"
+            )
+        }
+        guard path.utf8.count <= pathBytes else {
+            throw error(url, "the path of a socket must have at most \(pathBytes) bytes")
+        }
+        return .unix(path: path)
+    }
+
+    /// Accepts only names that need no escape in SQL. Returns nil for `public`, so that one node has one address.
+    private static func parseSchema(_ name: String, url: String) throws(ParseError) -> String? {
+        let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_" || $0 == "-") }
+        guard isPlain, name.count <= 63, !name.hasPrefix("pg_") else {
+            throw error(url, "a schema must have 1 to 63 letters, digits, _ and -, and must not begin with pg_")
+        }
+        return name == "public" ? nil : name
+    }
+
+    private static func parseDatabase(_ text: String, url: String) throws(ParseError) -> Int {
+        guard let number = Int(text), number >= 0, number <= 65_535, !text.hasPrefix("+") else {
+            // The text may be the end of a password. Quote it only if the URL shows it too.
+            let shown = text.printable
+            let quoted = withoutSecrets(url).hasSuffix(shown) ? " '\(shown)'" : ""
+            throw error(url, "the database\(quoted) is not a number from 0 to 65535 (\(escapingAdvice))")
+        }
+        return number
+    }
+
+    /// Splits at the last byte `@`. An @ before a combining mark is not a character of its own, but it must hide a
+    /// password too.
+    static func splitAtLastAt(_ text: Substring) -> (before: Substring?, after: Substring) {
+        guard let index = text.utf8.lastIndex(of: UInt8(ascii: "@")) else { return (nil, text) }
+        return (text[..<index], text[text.utf8.index(after: index)...])
+    }
+
+    static func percentDecoded(_ text: Substring, url: String) throws(ParseError) -> String {
+        func digit(_ byte: UInt8?) -> UInt8? {
+            byte.flatMap { Character(UnicodeScalar($0)).hexDigitValue.map(UInt8.init) }
+        }
+        var bytes: [UInt8] = []
+        var rest = text.utf8.makeIterator()
+        while let byte = rest.next() {
+            guard byte == UInt8(ascii: "%") else {
+                bytes.append(byte)
+                continue
+            }
+            guard let high = digit(rest.next()), let low = digit(rest.next()) else {
+                throw error(url, "two hexadecimal digits must follow %; write a literal % as %25")
+            }
+            bytes.append(high << 4 | low)
+        }
+        guard let decoded = String(validating: bytes, as: UTF8.self) else {
+            throw error(url, "the % escapes are not valid UTF-8; write a literal % as %25")
+        }
+        guard !bytes.contains(0) else { throw error(url, "a URL cannot contain %00") }
+        return decoded
+    }
+}

@@ -1,0 +1,85 @@
+// What a URL says about TLS. Any option that needs TLS turns it on. The certificate is verified unless the URL says otherwise.
+// Options that contradict each other are refused.
+
+/// The modes of libpq.
+private enum TLSMode: String {
+    case disable, allow, prefer, require
+    case verifyCA = "verify-ca"
+    case verifyFull = "verify-full"
+
+    var verifies: Bool { [.verifyCA, .verifyFull].contains(self) }
+    var requiresTLS: Bool { self == .require || verifies }
+
+    /// Also by the names that MySQL and the drivers of both stores have for them.
+    static let byName: [String: TLSMode] = [
+        "disable": .disable, "disabled": .disable, "false": .disable, "0": .disable,
+        "allow": .allow, "prefer": .prefer, "preferred": .prefer,
+        "require": .require, "required": .require, "no-verify": .require, "skip-verify": .require,
+        "verify-ca": .verifyCA, "verify_ca": .verifyCA,
+        "verify-full": .verifyFull, "verify_identity": .verifyFull, "true": .verifyFull, "1": .verifyFull,
+        #"{"rejectunauthorized":true}"#: .verifyFull,
+    ]
+}
+
+extension URLOptions {
+    private static let verifiesByName = [
+        "required": true, "cert_required": true, "optional": true, "cert_optional": true, "strict": true, "true": true,
+        "none": false, "cert_none": false, "accept_invalid_certs": false, "false": false,
+    ]
+
+    /// What each option says about verifying the certificate.
+    fileprivate func verificationWishes() throws(NodeAddress.ParseError) -> [Bool] {
+        try [
+            choice(.verify, among: Self.verifiesByName), choice(.acceptAnyCertificate, among: ["unsafe": false]),
+        ].compactMap { $0 }
+    }
+
+    fileprivate func verifiesName() throws(NodeAddress.ParseError) -> Bool? {
+        try choice(.verifyName, among: Self.verifiesByName)
+    }
+}
+
+extension NodeAddress {
+    mutating func readTLS(of parts: URLParts, options: URLOptions) throws(ParseError) {
+        var settings = TLSSettings()
+        settings.authorities = options[.authorities]
+        settings.certificate = options[.certificate]
+        settings.key = options[.key]
+        settings.serverName = options[.serverName]
+        guard (settings.certificate == nil) == (settings.key == nil) else {
+            throw options.error("give both options cert and key, or neither")
+        }
+        let sslMode = try options.choice(.tlsMode, among: TLSMode.byName)
+        let modes = [sslMode, try options.choice(.tls, among: TLSMode.byName)].compactMap { $0 }
+        let verifiesName = try options.verifiesName()
+        var wishes = try options.verificationWishes()
+        // A plain `ssl=true` leaves the verification to other options.
+        let namesVerification = options[.tls]?.lowercased().hasPrefix("verify") == true
+        if sslMode?.verifies == true || namesVerification || verifiesName == true { wishes.append(true) }
+
+        let hasTLSOption = settings != TLSSettings() || options[.acceptAnyCertificate] != nil || wishes.contains(true)
+        guard parts.scheme.requiresTLS || hasTLSOption || modes.contains(where: \.requiresTLS) else {
+            if store == .postgreSQL { libpqOptions["sslmode"] = modes.first?.rawValue }
+            return
+        }
+        guard modes.allSatisfy(\.requiresTLS) else {
+            throw options.error(
+                "the URL turns TLS both on and off; remove ssl or sslmode, or make it require or stricter")
+        }
+        guard store != .redis || TLSSettings.isSupported else { throw options.error(TLSSettings.missing) }
+
+        // For the SQL stores, `require` verifies only if there is something to verify by.
+        let mayIgnoreName = modes.first == .require && settings.serverName == nil && wishes.isEmpty
+        let onlyEncrypts = mayIgnoreName && settings.authorities == nil && URLOption.tlsMode.stores.contains(store)
+        let verifies = wishes.first ?? !onlyEncrypts
+        guard (wishes + [verifiesName ?? verifies]).allSatisfy({ $0 == verifies }) else {
+            throw options.error(
+                "the options disagree on verifying the certificate. Remove those that turn checks off, or keep only "
+                    + "accept-any-certificate=unsafe")
+        }
+        settings.acceptsAnyCertificate = !verifies
+        tls = settings
+        let verifiesOnlyAuthority = mayIgnoreName && verifies || modes.first == .verifyCA && verifiesName == nil
+        if store == .postgreSQL, verifiesOnlyAuthority { libpqOptions["sslmode"] = TLSMode.verifyCA.rawValue }
+    }
+}

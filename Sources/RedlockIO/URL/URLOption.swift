@@ -1,0 +1,61 @@
+/// An option of a node's URL that this client honours. `redlock help urls` and the reference print this table.
+package struct URLOption: Hashable, Sendable {
+    /// Our name, and then those of other clients.
+    package let names: [String]
+    package let placeholder: String
+    package let help: String
+    package let stores: [Store]
+
+    package var name: String { names[0] }
+
+    private init(_ names: String..., takes placeholder: String, for stores: [Store] = Store.allCases, help: String) {
+        self.names = names
+        self.placeholder = placeholder
+        self.help = help
+        self.stores = stores
+    }
+
+    static let user = URLOption("user", "username", takes: "NAME", help: "instead of user@")
+    static let password = URLOption("password", "auth", takes: "TEXT", help: "instead of :password@")
+    static let passwordFile = URLOption(
+        "password-file", takes: "FILE", help: "read the password from this file for each connection")
+    static let database = URLOption(
+        "db", "database", "dbindex", takes: "NUMBER", for: [.redis], help: "instead of /NUMBER")
+    static let sentinelUser = URLOption(
+        "sentinel-user", "sentinel-username", takes: "NAME", for: [.redis], help: "goes with sentinel-password")
+    static let sentinelPassword = URLOption(
+        "sentinel-password", takes: "TEXT", for: [.redis], help: "if the Sentinels have their own password")
+    static let schema = URLOption(
+        "schema", "currentSchema", takes: "NAME", for: [.postgreSQL], help: "the table's schema (public)")
+
+    static let tls = URLOption("ssl", "tls", "useSSL", "requireSSL", takes: "true|false", help: "use TLS")
+    static let tlsMode = URLOption(
+        "sslmode", takes: "MODE", for: [.postgreSQL, .mariaDB],
+        help: "disable, allow, prefer, require, verify-ca or verify-full, or MySQL's names for them")
+    static let authorities = URLOption(
+        "ca", "sslrootcert", "ssl-ca", "ssl_ca_certs", "cacert", takes: "FILE", help: "trusted CA certificates")
+    static let certificate = URLOption("cert", "sslcert", "ssl_certfile", takes: "FILE", help: "client certificate")
+    static let key = URLOption("key", "sslkey", "ssl_keyfile", takes: "FILE", help: "its key, without a passphrase")
+    static let serverName = URLOption(
+        "name", takes: "HOST", for: [.redis, .postgreSQL, .etcd], help: "the name in the server's certificate")
+    static let acceptAnyCertificate = URLOption(
+        "accept-any-certificate", takes: "unsafe",
+        help: "for self-signed certificates, as on Heroku. An attacker in the network can then pose as the server")
+    static let verify = URLOption(
+        "ssl_cert_reqs", "ssl_verify_cert", "sslaccept", "verifyServerCertificate", "verifyPeer",
+        takes: "required|none",
+        help: "whether to verify the server's certificate")
+    static let verifyName = URLOption(
+        "ssl_check_hostname", "ssl_verify_identity", takes: "true|false", help: "must agree with ssl_cert_reqs")
+
+    static let forLibpq = [
+        "channel_binding", "gssencmode", "options", "passfile", "require_auth", "ssl_min_protocol_version", "sslcrl",
+        "sslnegotiation", "sslsni", "target_session_attrs",
+    ].map { URLOption($0, takes: "VALUE", for: [.postgreSQL], help: "passed to libpq") }
+
+    package static let all =
+        [
+            user, password, passwordFile, database, sentinelUser, sentinelPassword, schema, tls, tlsMode, authorities,
+            certificate, key, serverName, acceptAnyCertificate, verify, verifyName,
+        ] + forLibpq
+}

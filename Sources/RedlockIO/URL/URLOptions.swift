@@ -1,0 +1,65 @@
+internal import RedlockPlatform
+
+/// The options of one URL.
+///
+/// People paste their application's URL, with options for its client library. To refuse them all is a nuisance. To ignore them all
+/// could turn off TLS in silence, or lock on another server. The rule, for every store: *an option that concerns security or the
+/// choice of the server is honoured or refused, a near miss of a ``URLOption`` is refused, and the rest is ignored.*
+struct URLOptions {
+    private let url: String
+    private var values: [URLOption: String] = [:]
+    private(set) var ignored: [String] = []
+
+    init(_ parts: URLParts) throws(NodeAddress.ParseError) {
+        url = parts.url
+        let store = parts.scheme.store
+        let known = URLOption.all.filter { $0.stores.contains(store) }
+        for pair in parts.query.split(separator: "&") {
+            let (rawName, rawValue) = pair.cut(at: "=")
+            // A word without `=` may be the end of a password, so the message does not repeat it.
+            guard pair.contains("=") else { throw error("write options as NAME=VALUE (\(NodeAddress.escapingAdvice))") }
+            let name = OptionName(try NodeAddress.percentDecoded(rawName, url: url))
+            if let option = known.first(where: name.matches) {
+                let value = try NodeAddress.percentDecoded(rawValue, url: url)
+                guard !value.isEmpty || option == .password else { throw error("the option \(name) has no value") }
+                values[option] = try self.value(of: option, or: value)
+            } else if rawValue.contains("="), rawValue.contains(where: ";?".contains) {
+                throw error("separate options by &")
+            } else if let intended = known.map(\.name).first(where: name.isNearMiss) {
+                throw error("unknown option '\(name)'; did you mean '\(intended)'?")
+            } else if name.mayMatter(withValue: rawValue) {
+                throw error(
+                    "the option '\(name)' is not supported for \(store.name), and may concern security or the choice of "
+                        + "the server; `redlock help urls` lists the supported ones")
+            } else {
+                ignored.append(name.description)
+            }
+        }
+    }
+
+    subscript(option: URLOption) -> String? { values[option] }
+
+    var forLibpq: [String: String] { URLOption.forLibpq.reduce(into: [:]) { $0[$1.name] = values[$1] } }
+
+    /// The value of an option that the URL may also give in another place, where empty means not given. Throws if they differ.
+    func value(of option: URLOption, or other: String) throws(NodeAddress.ParseError) -> String? {
+        guard !other.isEmpty else { return values[option] }
+        guard values[option, default: other] == other else {
+            throw error("'\(option.name)' is given twice, with different values")
+        }
+        return other
+    }
+
+    /// The meaning of an option that takes one of a few words; nil if it is not given.
+    func choice<Meaning>(_ option: URLOption, among meanings: [String: Meaning]) throws(NodeAddress.ParseError)
+        -> Meaning?
+    {
+        guard let word = values[option] else { return nil }
+        guard let meaning = meanings[word.lowercased()] else {
+            throw error("invalid value; write \(option.name)=\(option.placeholder) (\(option.help))")
+        }
+        return meaning
+    }
+
+    func error(_ message: String) -> NodeAddress.ParseError { NodeAddress.error(url, message) }
+}

@@ -1,0 +1,59 @@
+import RedlockIO
+import Testing
+
+@Suite("The URL of an application")
+struct PastedURLTests {
+    /// The rows that this build can parse.
+    private static func supported(_ rows: [(String, String)]) -> [(String, String)] {
+        let hasAllTraits = TLSSettings.isSupported && Store.allCases.allSatisfy(\.isBuilt)
+        return rows.filter { hasAllTraits || $0.0.hasPrefix("redis:") && !$0.1.hasPrefix("rediss") }
+    }
+
+    @Test(
+        "it means what it means to its own client",
+        arguments: supported([
+            ("redis://h?family=0&protocol=3&socket_timeout=5&socket_keepalive=true", "redis://h"),
+            ("redis://:@h/0", "redis://h"),
+            ("redis://h?db=2&username=me&password=p", "redis://me:p@h/2"),
+            ("redis://:p#w?@h", "redis://:p%23w%3F@h"),
+            ("redis://h?ssl=false", "redis://h"),
+            ("redis://h?ssl=true", "rediss://h"),
+            ("redis://h?ssl=require", "rediss://h"),
+            ("redis://h?ca=a", "rediss://h?ca=a"),
+            ("rediss://h/0?ssl_cert_reqs=CERT_REQUIRED&ssl_ca_certs=a", "rediss://h?ca=a"),
+            ("rediss://h?ssl_cert_reqs=none&ssl_check_hostname=false", "rediss://h?accept-any-certificate=unsafe"),
+            ("postgresql+asyncpg://h/d?ssl=require&serverVersion=16&supa=x", "postgres://h/d?sslmode=require"),
+            ("jdbc:postgresql://h/d?user=me&password=p&ssl=true", "postgres://me:p@h/d?sslmode=verify-full"),
+            ("postgres://h/d?sslmode=require&sslrootcert=a", "postgres://h/d?sslmode=verify-ca&ca=a"),
+            ("postgres://b:1,a/d?schema=public&pgbouncer=true", "postgres://a:5432,b:1/d"),
+            ("mysql://root:@h/d?useSSL=false&allowPublicKeyRetrieval=true&supportBigNumbers=1", "mysql://root@h/d"),
+            ("mysql://h/d?sslaccept=strict", "mysql://h/d?ssl-mode=VERIFY_IDENTITY"),
+            ("mysql://h/d?tls=skip-verify", "mysql://h/d?accept-any-certificate=unsafe"),
+            ("etcd+https://h?dial-timeout=5s", "etcd://h?ssl=true"),
+        ]))
+    func accepted(url: String, plain: String) throws {
+        var address = try NodeAddress(url)
+        address.ignoredOptions = []
+        #expect(try address == NodeAddress(plain))
+    }
+
+    @Test(
+        "an option that matters is never dropped",
+        arguments: supported([
+            ("redis://h?host=other", "'host'"), ("redis://h?unixPort=1", "'unixPort'"),
+            ("redis://h?x=1;tls_ciphers=a", "by &"), ("redis://h?transport=tls", "'transport'"),
+            ("redis://h;password=secret", "NAME=VALUE"),
+            ("postgres://h/d?ssl=verify-full&ssl_cert_reqs=none", "disagree"), ("redis://h?%68ost=a", "'host'"),
+            ("redis://h?pasword=secret", "'password'"), ("redis://h?bd=1", "'db'"), ("redis://h/1?db=2", "twice"),
+            ("redis://me@h", "password"), ("redis://h?db=0;password=secret", "database"),
+            ("redis://h?ssl=maybe", "true|false"),
+            ("rediss://h?ssl=false", "on and off"), ("rediss://h?ssl_check_hostname=false", "disagree"),
+            ("postgres://h/d?sslmode=verify-full&ssl_cert_reqs=none", "disagree"),
+            ("postgres://h/d?shema=a", "'schema'"), ("postgres://h/d?service=a", "'service'"),
+            ("mysql://h/d?allowNativePasswords=false", "'allowNativePasswords'"), ("mysql://a,b/d", "one host"),
+        ]))
+    func refused(url: String, naming word: String) throws {
+        let error = try #require(throws: NodeAddress.ParseError.self) { try NodeAddress(url) }
+        #expect(error.description.contains(word) && !error.description.contains("secret"))
+    }
+}
