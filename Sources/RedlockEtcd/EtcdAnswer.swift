@@ -49,19 +49,19 @@ enum EtcdAnswer {
         let words = text.excerpt()
         switch code {
         case 3 where text.contains("user name is empty"):
-            return EtcdFailure(text: "it asks for a user: write etcd://user:password@host", isSignedOut: true)
+            return EtcdFailure(
+                text: "it asks for a user: write etcd://user:password@host", kind: .denied, isSignedOut: true)
         case 3 where text.contains("authentication failed"):
-            return EtcdFailure(text: "wrong user or password")
+            return EtcdFailure(text: "wrong user or password", kind: .denied)
         // Somebody has changed users or roles since the client signed in.
         case 3 where text.contains("revision of auth store is old"):
             return EtcdFailure(text: words, isSignedOut: true)
-        case 3 where words.contains("authentication failed"): return EtcdFailure(text: words, kind: .denied)
         case 4, 14: return EtcdFailure(text: words, kind: .notReady)
         case 5: return EtcdFailure(text: words, errorKind: .other, isLeaseMissing: true)
         case 7:
             return EtcdFailure(
                 text: "\(words); the user's role needs the permission readwrite for the prefix \(EtcdKeys.prefix)",
-                errorKind: .denied)
+                kind: .denied, errorKind: .denied)
         case 8 where text.contains("space exceeded"):
             return EtcdFailure(text: "\(words); `redlock doctor` says what to do", errorKind: .other)
         case 9 where text.contains("authentication is not enabled"): return EtcdFailure(text: words, hasNoUsers: true)

@@ -13,13 +13,13 @@ enum EtcdCluster {
     ///   - hasAllHistory: Whether the cluster is known to have never compacted a long history.
     static func remarks(status: JSON, hasAllHistory: Bool) -> [NodeFacts.Remark] {
         let (size, quota) = (status.integer("dbSize") ?? 0, status.integer("dbSizeQuota") ?? Self.defaultQuotaBytes)
-        let risk = "Each lock adds about 300 bytes to the history. At the quota, nobody gets a lock or an extension."
+        let risk = "Each lock adds about 300 bytes to the history. At the quota, no lock is granted or renewed."
         let compact = "Start the members with `--auto-compaction-mode=periodic --auto-compaction-retention=5m`."
         var remarks: [NodeFacts.Remark] = []
         if status.elements(of: "errors").contains(where: { $0.compact.contains("NOSPACE") }) {
             remarks.append(
                 NodeFacts.Remark(
-                    seen: "the database of etcd is full (alarm NOSPACE)", risk: "It grants and extends no locks.",
+                    seen: "the database of etcd is full (alarm NOSPACE)", risk: "It grants and renews no locks.",
                     change: "Run `etcdctl compact`, `etcdctl defrag --cluster` and `etcdctl alarm disarm`. \(compact)",
                     costsVote: true))
         } else if quota > 0, size > quota / 4 * 3 {

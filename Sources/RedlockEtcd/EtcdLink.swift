@@ -144,7 +144,7 @@ extension EtcdLink {
                 JSON.record(["header": value["header"], "succeeded": $0["succeeded"], "responses": $0["responses"]])
             }
             guard results.count == requests.count else {
-                return end(EtcdFailure(text: "its answer to a transaction is of another length"))
+                return end(EtcdFailure(text: "its answer to a transaction has the wrong length"))
             }
             queue.endTransaction(results, revision: revision, date: date ?? 0, at: time.nanoseconds)
         } failed: { [self] kind, failure in

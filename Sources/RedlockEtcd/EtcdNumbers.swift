@@ -1,7 +1,6 @@
 #if Etcd
 internal import RedlockJSON
 package import RedlockIO
-internal import RedlockPlatform
 package import RedlockCore
 
 /// Deletes old fencing tokens of an etcd cluster. It blocks.
@@ -17,8 +16,6 @@ package enum EtcdNumbers {
 
     /// Numbers in one request; at most the operations of a transaction.
     private static let page = EtcdQueue.commandsPerTransaction
-    /// How long one request may take, in nanoseconds.
-    private static let patience: Int64 = 10_000_000_000
 
     /// Raises the low-water mark to the cutoff, and deletes the numbers up to it. A number that rises meanwhile stays.
     ///
@@ -33,12 +30,12 @@ package enum EtcdNumbers {
     ) -> Report {
         var report = Report()
         do throws(EtcdFailure) {
-            let conversation = try Conversation(with: address)
-            defer { conversation.end() }
-            guard let now = try conversation.open() else { throw EtcdFailure(text: "its answers have no date") }
+            let client = try BlockingEtcdClient(with: address)
+            defer { client.end() }
+            guard let now = try client.open() else { throw EtcdFailure(text: "its answers have no date") }
             let horizon = min(cutoff, now * 1_000_000 - age.count / 1_000)
             let bound = EtcdScript.text(of: horizon)
-            let read = try conversation.ask(
+            let read = try client.ask(
                 "/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.lowWaterMark)]))
             let text = read.value.responses.first?.pair?.value ?? EtcdScript.text(of: 0)
             guard let lowWaterMark = EtcdScript.number(of: text), lowWaterMark <= LowWaterMark.highest else {
@@ -48,17 +45,17 @@ package enum EtcdNumbers {
                 let isHigher = EtcdRequest.value(of: EtcdKeys.lowWaterMark, is: .greater, bound)
                 let raise = EtcdRequest.transaction(
                     if: [isHigher], [], else: [EtcdRequest.put(EtcdKeys.lowWaterMark, bound)])
-                _ = try conversation.ask("/v3/kv/txn", raise)
+                _ = try client.ask("/v3/kv/txn", raise)
             }
             report.lowWaterMark = max(lowWaterMark, horizon)
             var start = EtcdKeys.number(prefix)
             let end = EtcdKeys.end(of: start)
             while true {
-                let answer = try conversation.ask("/v3/kv/range", EtcdRequest.range(start, to: end, limit: page)).value
+                let answer = try client.ask("/v3/kv/range", EtcdRequest.range(start, to: end, limit: page)).value
                 let pairs = answer.elements(of: "kvs").compactMap { EtcdPair($0) }
                 report.numbers += pairs.count
                 let old = pairs.filter { !bound.lexicographicallyPrecedes($0.value) }
-                report.deleted += isDry ? old.count : try delete(old, conversation)
+                report.deleted += isDry ? old.count : try delete(old, client)
                 progress(report)
                 guard let last = pairs.last, pairs.count == page else { return report }
                 start = last.key + [0]
@@ -70,7 +67,7 @@ package enum EtcdNumbers {
     }
 
     /// Deletes the numbers that have not changed. Returns how many.
-    private static func delete(_ pairs: [EtcdPair], _ conversation: Conversation) throws(EtcdFailure) -> Int {
+    private static func delete(_ pairs: [EtcdPair], _ client: BlockingEtcdClient) throws(EtcdFailure) -> Int {
         guard !pairs.isEmpty else { return 0 }
         let deletions = pairs.map { pair in
             EtcdRequest.nested(
@@ -78,68 +75,8 @@ package enum EtcdNumbers {
                     if: [EtcdRequest.revision(of: pair.key, is: .equal, pair.revision)], [EtcdRequest.delete(pair.key)])
             )
         }
-        let answer = try conversation.ask("/v3/kv/txn", EtcdRequest.transaction(deletions)).value
+        let answer = try client.ask("/v3/kv/txn", EtcdRequest.transaction(deletions)).value
         return answer.responses.count(where: \.transaction.succeeded)
-    }
-
-    /// Requests that block, one after the other.
-    private final class Conversation: @unchecked Sendable {
-        private let loop: EventLoop
-        /// Used on the event loop of the loop only.
-        private let client: HTTPClient
-        private let search: EtcdSearch
-        private var session: EtcdSession?
-        private let answers = Monitor<[EtcdSession.Answer]>([])
-
-        init(with address: NodeAddress) throws(EtcdFailure) {
-            if let failure = libcurlLibrary.failure { throw EtcdFailure(text: failure) }
-            do throws(EventLoop.SystemError) {
-                loop = try EventLoop()
-                client = HTTPClient(loop: loop)
-                search = EtcdSearch(
-                    client, for: address, resolvers: address.members.map { [loop] in Resolver($0, loop: loop) })
-                try loop.start(
-                    onTimer: {},
-                    onIteration: { [client, loop] in
-                        client.work()
-                        if let deadline = client.deadline { loop.wake(at: deadline) }
-                    })
-            } catch {
-                throw EtcdFailure(text: error.description)
-            }
-        }
-
-        /// Finds a member. Returns its clock, in seconds since 1970.
-        func open() throws(EtcdFailure) -> Int64? {
-            try answer {
-                self.search.begin { result in
-                    self.session = try? result.get().session
-                    self.finish(result.map { ($0.answer, $0.date) })
-                }
-            }.date
-        }
-
-        func ask(_ path: String, _ request: JSON) throws(EtcdFailure) -> (value: JSON, date: Int64?) {
-            try answer { self.session?.ask(path, request, self.finish) }
-        }
-
-        private func finish(_ answer: EtcdSession.Answer) { answers.update { $0.append(answer) } }
-
-        private func answer(
-            to question: @escaping @Sendable () -> Void
-        ) throws(EtcdFailure) -> (value: JSON, date: Int64?) {
-            loop.perform(question)
-            let answer = answers.wait(atMost: EtcdNumbers.patience) { $0.isEmpty ? nil : $0.removeFirst() }
-            return try (answer ?? .failure(EtcdFailure(text: "it did not answer in time"))).get()
-        }
-
-        func end() {
-            loop.perform {
-                self.search.close()
-                self.loop.stop()
-                self.client.close()
-            }
-        }
     }
 }
 #endif

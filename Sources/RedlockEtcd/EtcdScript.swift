@@ -70,6 +70,8 @@ extension EtcdScript {
                 ?? EtcdRequest.isMissing(storeKey)
             let request = EtcdRequest.transaction(if: [isExpected], [EtcdRequest.put(storeKey, [UInt8](text.utf8))])
             self.init(request: { _ in request }) { result, _ in .answer(result.succeeded ? .granted : .refused()) }
+            // A full etcd refuses leases, but not the writes in a nested transaction. So a trial write asks for a lease.
+            if text == old { seconds = Capabilities.etcd.shortestTTL.secondsRoundedUp }
         case (.ask(.clock), nil), (.requestHandOver, nil):
             preconditionFailure("etcd has no wall clock and no channels")
         }
@@ -259,7 +261,7 @@ extension EtcdScript {
         if response["response_put"] != nil { return .granted }
         let stored = response.pair.flatMap { number(of: $0.value) }
         return stored.map { .tooLow($0) }
-            ?? .failed(.other, "the fencing counter or the low-water mark is no whole number of \(digits) digits")
+            ?? .failed(.other, "the fencing counter or the low-water mark is not a number of \(digits) digits")
     }
 }
 

@@ -15,7 +15,7 @@ extension Handshake {
     /// 9. the name of its Galera cluster; null for a server of its own.
     init(facts row: [String?]) {
         guard row.count == 9, let server = row[6], let process = row[7] else {
-            self = .unfit("the server did not say what it is")
+            self = .unfit("the server did not identify itself")
             return
         }
         if let reason = Self.unfitness(problem: row[0], version: row[2]) {
@@ -36,10 +36,10 @@ extension Handshake {
     private static func unfitness(problem: String?, version: String?) -> String? {
         if let problem { return "it takes no locks: \(problem.excerpt())" }
         guard let version else {
-            return "the table redlock lacks its first line; drop it, and make it by `redlock init`"
+            return "the table redlock lacks its version row; drop it, and run `redlock init`"
         }
         guard version != SQLServer.tableVersion else { return nil }
-        return "the table redlock is of another version; this client needs '\(SQLServer.tableVersion)'"
+        return "the table redlock has another version's format; this client needs '\(SQLServer.tableVersion)'"
     }
 
     private static let notDurable = NodeFacts.Remark(

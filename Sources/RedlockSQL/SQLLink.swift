@@ -112,7 +112,7 @@ final class SQLLink {
             self.server = server
             identified(Handshake(facts: results.last?.row ?? []))
         case (.rolledBack(let failure), .handshake):
-            end(failure.reason, .turnedAway)
+            end(failure.reason, failure.outage)
         case (.committed(let results, _), .busy(var batch)):
             batch.succeeded(results)
             run(batch)
@@ -121,7 +121,7 @@ final class SQLLink {
             if failure.scope == .server, let position = failure.statement,
                 batch.statements.dropFirst(position).first == .facts
             {
-                return end(failure.reason, .turnedAway)
+                return end(failure.reason, failure.outage)
             }
             batch.failed(failure)
             run(batch)
@@ -142,7 +142,7 @@ final class SQLLink {
     }
 
     private func identified(_ handshake: Handshake) {
-        if case .unfit(let reason) = handshake { return end(reason, .turnedAway) }
+        if case .unfit(let reason) = handshake { return end(reason, .denied) }
         phase = .idle
         handler(.connected(handshake))
     }

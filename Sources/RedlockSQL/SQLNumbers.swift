@@ -28,7 +28,7 @@ package enum SQLNumbers {
         let table = try SQLTable.open(address)
         let line = try table.run("SELECT (\(table.clock)), number FROM \(table.name) WHERE resource = ''")
         guard let now = line[0], let lowWaterMark = line[1] else {
-            throw SQLTable.Failure("the table lacks its first line")
+            throw SQLTable.Failure("the table lacks its version row")
         }
         guard lowWaterMark <= LowWaterMark.highest else { throw SQLTable.Failure(LowWaterMark.refusal) }
         let horizon = min(cutoff, now - age.count / 1_000)

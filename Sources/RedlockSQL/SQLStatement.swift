@@ -79,4 +79,7 @@ struct SQLFailure: Error, Hashable, Sendable {
     /// For people.
     var reason: String
     var kind = NodeError.Kind.other
+
+    /// What it means if it ends a connection.
+    var outage: Outage { kind == .denied ? .denied : .turnedAway }
 }

@@ -78,6 +78,9 @@ protocol BlockingTable {
     @discardableResult
     func run(_ statement: String) throws(SQLTable.Failure) -> SQLResult
 
+    /// Reads the first unexpired keys from `start` on, in their order, as hexadecimal digits.
+    func liveKeys(from start: [UInt8], limit: Int) throws(SQLTable.Failure) -> SQLResult
+
     /// Deletes the old numbers of one page. Reads how many numbers it has, how many are deleted, and its last key. Both places are
     /// keys, as hexadecimal digits.
     func forgetNumbers(

@@ -52,6 +52,13 @@ struct HostileUserTests {
         #expect(try !Self.isStolen(on: server))
     }
 
+    @Test("An administrator refuses its own table in a schema `public` that a lesser role owns")
+    func ownerOfSchema() async throws {
+        let server = try await Self.sharedServer()
+        try server.administrate("ALTER SCHEMA public OWNER TO poor")
+        #expect(try await Self.initialize(server.url(user: "admin:secret")).contains("could run code"))
+    }
+
     @Test("A stranger's table under our name is refused by init and by clients, also by one that is connected")
     func sameName() async throws {
         let server = try await Self.sharedServer()
@@ -156,7 +163,7 @@ struct HostileUserTests {
     @Test("A schema that would need an escape is refused", arguments: ["a%22b", "a'b", "", "pg_temp"])
     func badSchema(name: String) {
         let error = #expect(throws: RedlockError.self) { try Redlock(nodes: ["postgres://db/locks?schema=\(name)"]) }
-        #expect(error?.description.contains("a schema has") == true)
+        #expect(error?.code == .invalidArgument)
     }
     #endif
 

@@ -234,7 +234,7 @@ extension MySQLConnection {
             // The handshake says why.
             finish()
         case .preparing where !message.isOfConnection:
-            end(message.failure(of: nil).reason, .turnedAway)
+            end(message.failure(of: nil).reason, message.failure(of: nil).outage)
         case .running where !message.isOfConnection:
             phase = .undoing(message.failure(of: owners.first.flatMap { $0 }))
             query(["ROLLBACK"], owners: [nil])

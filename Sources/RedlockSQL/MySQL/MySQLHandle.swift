@@ -36,7 +36,7 @@ internal import RedlockPlatform
             throw isRefused ? DialFailure("Connection refused", .refused) : handle.message.outage
         }
         guard unsafe address.tls == nil || libmariadb.mysql_get_ssl_cipher(pointer) != nil else {
-            throw DialFailure("the server does not offer TLS")
+            throw DialFailure("the server does not offer TLS", .denied)
         }
         return handle
     }

@@ -20,9 +20,11 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// Why a connection was not made, or ended.
     var outage: DialFailure {
-        guard !isOfLibrary else { return DialFailure(text.printable, .unreachable) }
-        // ER_DBACCESS_DENIED_ERROR and ER_ACCESS_DENIED_ERROR.
-        let isDenied = code == 1044 || code == 1045
+        // CR_SSL_CONNECTION_ERROR also covers a connection that breaks during the handshake.
+        let isTLSMismatch = code == 2_026 && ["certificate", "does not support"].contains(where: text.contains)
+        guard !isOfLibrary else { return DialFailure(text.printable, isTLSMismatch ? .denied : .unreachable) }
+        // Three kinds of denied access, an unknown database, and a locked account on MySQL and on MariaDB.
+        let isDenied = [1_044, 1_045, 1_698, 1_049, 3_118, 4_151].contains(code)
         return DialFailure(failure(of: nil).reason, isOfConnection ? .unreachable : isDenied ? .denied : .turnedAway)
     }
 
@@ -37,10 +39,11 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
         case 1_020, 1_213: return failure(.passing, text)
         case 1_205:
             return failure(.statement, "MySQL error \(code): \(SQLServer.locked)")
-        case 1_044, 1_142, 1_143: return failure(.server, "\(text); \(MySQLStatements.grant)", .denied)
+        case 1_044: return failure(.server, "\(text); check the database's name, or \(MySQLStatements.grant)", .denied)
+        case 1_142, 1_143: return failure(.server, "\(text); \(MySQLStatements.grant)", .denied)
         case 1_176: return failure(.server, "MySQL error \(code): \(SQLServer.keyMissing)")
-        case 1_146: return failure(.server, "\(text); make the table by `redlock init`")
-        case 1_054, 1_136: return failure(.server, "\(text); the table redlock is of another version")
+        case 1_146: return failure(.server, "\(text); create the table with `redlock init`", .denied)
+        case 1_054, 1_136: return failure(.server, "\(text); the table redlock has another version's format")
         // Values that do not fit.
         case 1_062, 1_264, 1_292, 1_406: return failure(.statement, text)
         case 1_792:

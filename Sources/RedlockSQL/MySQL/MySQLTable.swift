@@ -23,6 +23,15 @@ struct MySQLTable: BlockingTable {
         return .made
     }
 
+    /// `FORCE INDEX` fails on a view, by which another user could run code as this one.
+    func liveKeys(from start: [UInt8], limit: Int) throws(SQLTable.Failure) -> SQLResult {
+        try run(
+            """
+            SELECT HEX(resource) FROM redlock FORCE INDEX (PRIMARY) WHERE resource >= X'\(start.hexadecimal)'
+            AND expires > UTC_TIMESTAMP(6) ORDER BY resource LIMIT \(limit)
+            """)
+    }
+
     func forgetNumbers(
         upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool
     ) throws(SQLTable.Failure) -> SQLResult {

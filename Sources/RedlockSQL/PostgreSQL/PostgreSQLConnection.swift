@@ -243,7 +243,7 @@ extension PostgreSQLConnection {
         isRunning = false
         guard failure != nil || expected.isEmpty else { return end("it answered too few statements", .turnedAway) }
         if phase == .open { return handler(failure.map { .rolledBack($0) } ?? .committed(results, server: server)) }
-        if let failure { return end(failure.reason, .turnedAway) }
+        if let failure { return end(failure.reason, failure.outage) }
         if phase == .discovering { return prepare(results[0]) }
         phase = .open
         handler(.opened)

@@ -12,11 +12,39 @@ internal import RedlockCore
 
     deinit { unsafe libpq.PQfinish(pointer) }
 
-    /// Connects. It blocks, also on files: libpq reads `~/.pgpass` and certificates.
+    /// How long one of several hosts may be silent before the next one is tried, in milliseconds.
+    private static let hostTimeout: Int32 = 400
+    private static let timedOut = DialFailure("connection timed out")
+    private static let timeout = Int32(SQLTable.patience) * 1_000
+
+    /// Connects to the first host that accepts writes. It blocks, also on files: libpq reads `~/.pgpass` and certificates.
+    ///
+    /// libpq takes a list of hosts too, but in its polling mode it never leaves a silent one.
     ///
     /// - Parameter name: Names the connection on the server.
     static func connect(to address: NodeAddress, name: String) throws(DialFailure) -> PostgreSQLHandle {
         if let failure = libpqLibrary.failure { throw DialFailure(failure, .turnedAway) }
+        guard !address.otherMembers.isEmpty else { return try connect(toHost: address, name: name, timeout: timeout) }
+        var host = address
+        if [nil, "any"].contains(host.libpqOptions["target_session_attrs"]) {
+            host.libpqOptions["target_session_attrs"] = "read-write"
+        }
+        var failures = address.members.map { _ in timedOut }
+        // The second pass is for a primary that is slow, and not silent.
+        for timeout in [hostTimeout, timeout] {
+            for (index, member) in address.members.enumerated() where failures[index] == timedOut {
+                host.endpoint = member
+                do { return try connect(toHost: host, name: name, timeout: timeout) } catch { failures[index] = error }
+            }
+        }
+        let reasons = zip(address.members, failures).map { "\($0): \($1.reason)" }
+        throw DialFailure(
+            reasons.joined(separator: "; "), failures.contains { $0.kind == .denied } ? .denied : .unreachable)
+    }
+
+    private static func connect(toHost address: NodeAddress, name: String, timeout: Int32) throws(DialFailure)
+        -> PostgreSQLHandle
+    {
         let parameters = try parameters(for: address, name: name)
         let pointer = unsafe withCStrings(parameters.map(\.0)) { names in
             unsafe withCStrings(parameters.map(\.1)) { values in unsafe libpq.PQconnectStartParams(names, values, 0) }
@@ -31,18 +59,18 @@ internal import RedlockCore
             guard step != PGRES_POLLING_FAILED, unsafe libpq.PQstatus(pointer) != CONNECTION_BAD else {
                 throw PostgreSQLMessage.outage(unsafe String(cString: libpq.PQerrorMessage(pointer)!))
             }
-            guard handle.wait(for: step == PGRES_POLLING_READING ? POLLIN : POLLOUT) else {
-                throw DialFailure(SQLTable.Failure.silence.description)
+            guard handle.wait(for: step == PGRES_POLLING_READING ? POLLIN : POLLOUT, timeout: timeout) else {
+                throw timedOut
             }
             step = unsafe libpq.PQconnectPoll(pointer)
         }
         return handle
     }
 
-    /// Waits for the socket; false after ``SQLTable/patience``. libpq itself would wait for a silent server without end.
-    func wait(for events: Int32) -> Bool {
+    /// Waits for the socket; false after so many milliseconds. libpq itself would wait for a silent server without end.
+    func wait(for events: Int32, timeout: Int32 = timeout) -> Bool {
         var entry = pollfd(fd: unsafe libpq.PQsocket(pointer), events: Int16(events), revents: 0)
-        return unsafe poll(&entry, 1, Int32(SQLTable.patience) * 1_000) != 0
+        return unsafe poll(&entry, 1, timeout) != 0
     }
 
     /// Of two parameters with the same name, the later one counts.

@@ -8,9 +8,9 @@ enum PostgreSQLMessage {
     /// Why a connection was not made, or ended. The text is libpq's, with codes: `FATAL:  28P01: password authentication …`.
     static func outage(_ text: String) -> DialFailure {
         let line = text.split(whereSeparator: \.isNewline).first.map(String.init) ?? "the connection was lost"
-        guard let mark = ["FATAL:  ", "ERROR:  "].compactMap({ firstRange(of: $0, in: line) }).first else {
-            let isRefused = line.contains("Connection refused") || text.contains("Connection refused")
-            return DialFailure(line.excerpt(), isRefused ? .refused : .unreachable)
+        guard let mark = ["FATAL:  ", "ERROR:  "].compactMap({ line.firstRange(of: $0)?.upperBound }).first else {
+            if mismatches.contains(where: line.contains) { return DialFailure(line.excerpt(), .denied) }
+            return DialFailure(line.excerpt(), text.contains("Connection refused") ? .refused : .unreachable)
         }
         let code = line[mark...].prefix(5)
         let reason = "PostgreSQL: " + line[mark...].dropFirst(7).excerpt()
@@ -18,15 +18,13 @@ enum PostgreSQLMessage {
         // Starting, recovering or shutting down: it serves nobody.
         case "57P03": return DialFailure(reason, .notReady)
         case "57P01", "57P02": return DialFailure(reason, .unreachable)
-        case "28000", "28P01": return DialFailure(reason, .denied)
+        case "28000", "28P01", "3D000", "42501": return DialFailure(reason, .denied)
         default: return DialFailure(reason, .turnedAway)
         }
     }
 
-    /// The place behind a text.
-    private static func firstRange(of text: String, in line: String) -> String.Index? {
-        line.indices.first { line[$0...].hasPrefix(text) }.map { line.index($0, offsetBy: text.count) }
-    }
+    /// How libpq, which has no codes for them, reports settings that do not fit the server.
+    private static let mismatches = ["fe_sendauth", "does not support SSL", "certificate", "channel binding"]
 
     static func failure(_ result: OpaquePointer, statement: Int?) -> SQLFailure {
         func field(_ code: Character) -> String {
@@ -55,10 +53,10 @@ enum PostgreSQLMessage {
                 : message.contains("schema")
                     ? "GRANT USAGE on it TO the user, and CREATE for `redlock init`" : PostgreSQLStatements.grant
             return failure(.server, "PostgreSQL: \(text); \(grant)", .denied)
-        case "42P01": return failure(.server, "PostgreSQL: \(text); make the table by `redlock init`")
-        case "3F000": return failure(.server, "PostgreSQL: \(text); make it by CREATE SCHEMA")
+        case "42P01": return failure(.server, "PostgreSQL: \(text); create the table with `redlock init`", .denied)
+        case "3F000": return failure(.server, "PostgreSQL: \(text); create it with CREATE SCHEMA", .denied)
         case "42P10": return failure(.server, "PostgreSQL: \(SQLServer.keyMissing)")
-        case "42703": return failure(.server, "PostgreSQL: \(text); the table redlock is of another version")
+        case "42703": return failure(.server, "PostgreSQL: \(text); the table redlock has another version's format")
         default:
             let isOfStatement = code.hasPrefix("22") || code.hasPrefix("23")
             return failure(isOfStatement ? .statement : .server, "PostgreSQL: \(text)")

@@ -28,6 +28,14 @@ final class PostgreSQLTable: BlockingTable {
         return exists ? .found : .made
     }
 
+    func liveKeys(from start: [UInt8], limit: Int) throws(SQLTable.Failure) -> SQLResult {
+        try run(
+            """
+            SELECT encode(resource, 'hex') FROM \(name) WHERE resource >= decode('\(start.hexadecimal)', 'hex')
+            AND expires > clock_timestamp() ORDER BY resource LIMIT \(limit)
+            """)
+    }
+
     func forgetNumbers(
         upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool
     ) throws(SQLTable.Failure) -> SQLResult {

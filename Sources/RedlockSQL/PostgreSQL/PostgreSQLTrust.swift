@@ -11,7 +11,7 @@
 enum PostgreSQLTrust {
     static let refusal = """
         another role could run code as this user through the table redlock. If this user has SUPERUSER or CREATEROLE, connect as the \
-        application's role instead; for `redlock init`, as the owner of the database. If the table has triggers, rules, checks or defaults \
+        application's role instead; for `redlock init`, as the owner of the database and the schema. If the table has triggers, rules, checks or defaults \
         of its own, or you did not make it, drop it and run `redlock init`, or add ?schema=NAME to the URL. If your migration made it, \
         ALTER TABLE redlock OWNER TO the owner of the database
         """
@@ -52,9 +52,11 @@ enum PostgreSQLTrust {
         UNION ALL SELECT FROM pg_attrdef WHERE adrelid = own.oid AND pg_get_expr(adbin, adrelid) NOT IN ('0', $$''::text$$)))
         """
 
-    /// The owner of the database usually has the schema `public`, and can then put another table in the place of ours.
+    /// The owner of the schema can put another table in the place of ours. For `public`, that is usually the pseudo-role
+    /// `pg_database_owner`, which stands for the owner of the database.
     private static let authors = """
-        SELECT unnest(ARRAY[relowner, \(schemaOwner)])
+        SELECT relowner
+        UNION ALL SELECT nspowner WHERE pg_get_userbyid(nspowner) <> 'pg_database_owner'
         UNION ALL SELECT datdba WHERE pg_has_role(datdba, nspowner, 'MEMBER')
         UNION ALL SELECT grantee FROM aclexplode(relacl) WHERE privilege_type IN ('TRIGGER', 'REFERENCES')
         """

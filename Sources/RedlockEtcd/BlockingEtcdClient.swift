@@ -1,0 +1,68 @@
+#if Etcd
+internal import RedlockIO
+internal import RedlockJSON
+internal import RedlockPlatform
+
+/// Requests that block, one after the other.
+final class BlockingEtcdClient: @unchecked Sendable {
+    /// How long one request may take, in nanoseconds.
+    private static let timeout: Int64 = 10_000_000_000
+
+    private let loop: EventLoop
+    /// Used on the event loop only.
+    private let client: HTTPClient
+    private let search: EtcdSearch
+    private var session: EtcdSession?
+    private let answers = Monitor<[EtcdSession.Answer]>([])
+
+    init(with address: NodeAddress) throws(EtcdFailure) {
+        if let failure = libcurlLibrary.failure { throw EtcdFailure(text: failure) }
+        do throws(EventLoop.SystemError) {
+            loop = try EventLoop()
+            client = HTTPClient(loop: loop)
+            search = EtcdSearch(
+                client, for: address, resolvers: address.members.map { [loop] in Resolver($0, loop: loop) })
+            try loop.start(
+                onTimer: {},
+                onIteration: { [client, loop] in
+                    client.work()
+                    if let deadline = client.deadline { loop.wake(at: deadline) }
+                })
+        } catch {
+            throw EtcdFailure(text: error.description)
+        }
+    }
+
+    /// Finds a member. Returns its clock, in seconds since 1970.
+    func open() throws(EtcdFailure) -> Int64? {
+        try answer {
+            self.search.begin { result in
+                self.session = try? result.get().session
+                self.finish(result.map { ($0.answer, $0.date) })
+            }
+        }.date
+    }
+
+    func ask(_ path: String, _ request: JSON) throws(EtcdFailure) -> (value: JSON, date: Int64?) {
+        try answer { self.session?.ask(path, request, self.finish) }
+    }
+
+    private func finish(_ answer: EtcdSession.Answer) { answers.update { $0.append(answer) } }
+
+    private func answer(
+        to question: @escaping @Sendable () -> Void
+    ) throws(EtcdFailure) -> (value: JSON, date: Int64?) {
+        loop.perform(question)
+        let answer = answers.wait(atMost: Self.timeout) { $0.isEmpty ? nil : $0.removeFirst() }
+        return try (answer ?? .failure(EtcdFailure(text: "it did not answer in time"))).get()
+    }
+
+    func end() {
+        loop.perform {
+            self.search.close()
+            self.loop.stop()
+            self.client.close()
+        }
+    }
+}
+#endif
