@@ -49,7 +49,7 @@ let library: [Target] = [
     .target(name: "RedlockJobs", dependencies: ["RedlockCore", "RedlockJSON"]),
     // The public API, and the driver of the core.
     .target(name: "Redlock", dependencies: base + ["RedlockJobs", "RedlockRedis", sql, etcd]),
-    .target(name: "RedlockAdmin", dependencies: base + ["Redlock", "RedlockJobs", "RedlockRedis"]),
+    .target(name: "RedlockAdmin", dependencies: base + ["Redlock", "RedlockJobs", "RedlockRedis", sql, etcd]),
     // What a node does with a command, for nodes in memory and for the simulator.
     .target(name: "RedlockNodeModel", dependencies: ["RedlockCore"]),
     .target(name: "RedlockTesting", dependencies: base + ["Redlock", "RedlockNodeModel"]),
@@ -137,7 +137,7 @@ let tests: [Target] = [
         dependencies: [
             "RedlockBenchmarks", "RedlockCLI", "RedlockDemo", "RedlockLockWorker", "RedlockMain", "RedlockSimulator",
             "RedlockTestSupport", "RedlockTesting",
-        ], path: "Tests/Integration"),
+        ], path: "Tests/Integration", exclude: ["messages.txt"]),
 ]
 
 let package = Package(

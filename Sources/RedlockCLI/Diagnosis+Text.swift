@@ -1,3 +1,4 @@
+import Redlock
 import RedlockAdmin
 import RedlockCommandSupport
 import RedlockCore
@@ -9,7 +10,7 @@ import RedlockRedis
 extension Diagnosis {
     var text: String {
         let sections = Finding.Severity.allCases.compactMap { section($0) }
-        let style: Console.Style = verdict == .fine ? .good : verdict == .warnings ? .warning : .bad
+        let style: Console.Style = verdict == .fine ? .good : verdict == .noQuorum ? .bad : .warning
         let verdict = "\(Console.styled("\(self.verdict.text):", style)) \(summary)."
         return ([table] + securityTable + sections + [verdict]).joined(separator: "\n\n")
     }
@@ -60,22 +61,25 @@ extension Diagnosis {
 extension NodeReport {
     fileprivate var cells: [String] {
         guard let server else { return [String](repeating: "-", count: 9) }
-        return [
-            server.roundTrip.median.text, server.version?.text ?? "-", server.roleText,
-            server.uptime.map { $0 < .seconds(120) ? $0.secondsText : $0.text } ?? "-",
-            server.persistence.text, server.memory.text, server.clock?.text ?? "-", server.permissionsText,
-            server.loop.map { ($0.isRecent ? "" : "~") + $0.share.percent } ?? "-",
+        let cells = [
+            server.roundTrip.median.text, server.version?.text, server.roleText,
+            server.uptime.map { $0 < .seconds(120) ? $0.secondsText : $0.text },
+            server.persistence.text, server.memory.text, server.clock?.text, server.permissionsText,
+            server.loop.map { ($0.isRecent ? "" : "~") + $0.share.percent },
         ]
+        // Other stores are not asked for most of this.
+        return cells.map { $0 ?? (server.store == .redis ? "unknown" : "-") }
     }
 }
 
 extension ServerReport {
-    fileprivate var roleText: String {
+    fileprivate var roleText: String? {
         if let mode, mode != .standalone { return mode.rawValue }
-        return isReplica.map { $0 ? "replica" : "master" } ?? "-"
+        return isReplica.map { $0 ? "replica" : "primary" }
     }
 
-    fileprivate var permissionsText: String {
+    fileprivate var permissionsText: String? {
+        guard !permissions.isEmpty else { return nil }
         let missing = missingPermissions
         return missing.isEmpty
             ? "all" : missing.count == 1 ? "no \(missing[0].permission.rule)" : "\(missing.count) missing"
@@ -83,16 +87,14 @@ extension ServerReport {
 }
 
 extension ServerReport.Persistence {
-    fileprivate var text: String {
-        guard let keepsLog else { return "-" }
-        return keepsLog ? fsync ?? "log, ?" : "nothing"
+    fileprivate var text: String? {
+        keepsLog.map { $0 ? fsync ?? "AOF" : "no AOF" }
     }
 }
 
 extension ServerReport.Memory {
-    fileprivate var text: String {
-        guard let policy else { return "-" }
-        guard let limit, limit > 0, let used else { return policy }
+    fileprivate var text: String? {
+        guard let policy, let limit, limit > 0, let used else { return policy }
         return "\(policy), \((Double(used) / Double(limit)).percent)"
     }
 }
@@ -110,7 +112,7 @@ extension Finding.Code {
         case .notRedis: "not Redis"
         case .otherNames: "keys denied"
         case .slowForTimeout: "too slow"
-        default: rawValue.map { $0.isUppercase ? " \($0.lowercased())" : "\($0)" }.joined()
+        default: rawValue.inWords
         }
     }
 }
@@ -143,13 +145,11 @@ extension Diagnosis {
     }
 
     private func text(_ finding: Finding) -> String {
-        let isEach = finding.nodes.count == reports.count && reports.count > 1 && finding.code != .sameServer
-        let place = isEach ? "each of the \(reports.count) nodes" : finding.nodes.enumeration
-        let (texts, count) = (finding.texts, isEach ? 1 : finding.nodes.count)
-        let seen = texts.seen.text(about: count)
-        return Self.indented(
-            "\(place.isEmpty ? seen.capitalizedFirst : "\(place): \(seen)"). \(texts.risk.text(about: count))", "  ")
-            + "\n" + Self.indented(texts.change.text(about: count), "    -> ")
+        let isEach = finding.nodes.count > 1 && finding.code != .sameServer
+        let isAll = isEach && finding.nodes.count == reports.count
+        let place = (isEach ? "each of " : "") + (isAll ? "the \(reports.count) nodes" : finding.nodes.enumeration)
+        let seen = place.isEmpty ? finding.seen.capitalizedFirst : "\(place): \(finding.seen)"
+        return Self.indented("\(seen). \(finding.risk)", "  ") + "\n" + Self.indented(finding.change, "    -> ")
     }
 
     private static func indented(_ text: String, _ first: String) -> String {

@@ -19,6 +19,7 @@ struct DoctorArguments: Sendable {
     static let declared: [Option] =
         [
             .init("resource", .bytes("NAME"), "check the lock NAME and its counter; repeatable"),
+            Option("ttl", .text("TIME"), "the TTL that has to survive a failover (30s)").orVariable("REDLOCK_TTL"),
             .init("timeout", .text("TIME"), "time limit for all nodes together (3s)"),
             .init("watch", "repeat the examination, and print what changes"),
             .init("interval", .text("TIME"), "time between examinations with --watch (2s)"),
@@ -32,6 +33,7 @@ struct DoctorArguments: Sendable {
         var expected = Expectations()
         expected.nodeTimeout = Nanoseconds(
             try arguments.time("node-timeout", Redlock.Configuration.nodeTimeoutLimits) ?? clients.nodeTimeout)
+        expected.ttl = Nanoseconds(try ClientOptions.ttl(arguments))
         expected.quarantines = clients.quarantine != .off
         expected.quarantineTimes = clients.quarantineTimes
         expected.timeout = Nanoseconds(try arguments.time("timeout", Self.timeoutLimits) ?? .seconds(3))

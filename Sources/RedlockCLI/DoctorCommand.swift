@@ -8,7 +8,7 @@ enum DoctorCommand {
         options: DoctorArguments.declared,
         notes: """
             It changes nothing on the nodes and sets no key.
-            exit: 0 fine, 1 warnings, 69 no quorum, 64 wrong arguments
+            exit: 0 fine, 1 warnings or unknown, 69 no quorum, 64 wrong arguments
             example: redlock doctor --node redis://a --node redis://b --node redis://c
             """,
         run: { try await run(try DoctorArguments($0)) })
@@ -56,7 +56,7 @@ extension Diagnosis {
     var exitCode: Int32 {
         switch verdict {
         case .fine: 0
-        case .warnings: ExitCode.warnings
+        case .warnings, .unknown: ExitCode.warnings
         case .noQuorum: ExitCode.unavailable
         }
     }

@@ -26,7 +26,7 @@ struct DiagnosisTests {
     @Test(
         "The verdict follows from the remaining votes",
         arguments: [
-            (1, 0, "fine", "1 node, quorum 1: tolerates no failure"),
+            (1, 0, "fine", "1 node, quorum 1"),
             (1, 1, "noQuorum", "1 node, quorum 1: none can vote, so nobody can acquire a lock"),
             (3, 0, "fine", "3 nodes, quorum 2: tolerates 1 failure"),
             (3, 1, "warnings", "3 nodes, quorum 2: tolerates 1 failure; 1 cannot vote now, so it tolerates no more"),
@@ -54,7 +54,7 @@ struct DiagnosisTests {
         #expect(Self.diagnose(7, lists: lists).summary == "3 nodes, quorum 2 | 5 nodes, quorum 3: tolerates 1 failure")
         let poor = Self.diagnose(7, down: 1, lists: lists)
         #expect(poor.verdict == .warnings && poor.toleratesMore == 0)
-        #expect(poor.findings.contains { $0.seen == "every vote of the old list is needed: there is no spare node" })
+        #expect(poor.findings.contains { $0.code == .noSpare && $0.seen.contains("old list") })
         let none = Self.diagnose(7, down: 2, lists: lists)
         #expect(none.verdict == .noQuorum)
         #expect(none.findings.contains { $0.seen == "only 1 of 3 nodes of the old list can vote; a quorum is 2" })
@@ -82,7 +82,7 @@ struct DiagnosisTests {
         #expect(finding([key("a", 9_000), nil, nil]) == nil, "the next client gets it")
         let held = finding([key("a", 9_000), key("a", 9_000), nil])
         #expect(held?.code == .lockHeld && held?.severity == .note)
-        #expect(held?.seen == "'r' is held by host-a pid=1, for another 9 s unless it is extended")
+        #expect(held?.seen == "'r' is held by host-a pid=1, for another 9 s unless it is renewed")
         #expect(held?.change.contains("redlock break --owner aaaaaaaaaaaa 'r'") == true)
         let split = finding([key("a", 9_000), key("b", 5_000), key("c", 7_000)])
         #expect(split?.code == .lockSplit && split?.seen.contains("nobody can acquire it for 7 s") == true)
@@ -95,7 +95,7 @@ struct DiagnosisTests {
         let readers = finding([rows("redlock:readers", "ab"), rows("redlock:readers", "ab"), nil])
         #expect(readers?.code == .lockHeld)
         #expect(
-            readers?.seen == "'r' is held by 2 readers, among them host-a, for another 9 s unless it is extended")
+            readers?.seen == "'r' is held by 2 readers, among them host-a, for another 9 s unless it is renewed")
         #expect(readers?.change.contains("redlock break --owner aaaaaaaaaaaa 'r'") == true)
         let permits = finding([rows("redlock:permits 4", "a"), rows("redlock:permits 4", "a"), nil])
         #expect(permits?.seen.hasPrefix("'r' is held by host-a, for another 9 s") == true)

@@ -52,10 +52,7 @@ struct FindingTests {
         Case(.notServing, .problem, costsVote: true, "does not serve at the moment (INFO: no upstream host)") {
             $0.refusals["+info"] = "no upstream host"
         },
-        Case(.unidentified, .warning, "(INFO: ERR this proxy knows no INFO)") {
-            ($0.refusals["+info"], $0.record) = ("ERR this proxy knows no INFO", "unknown 1 empty 0")
-        },
-        Case(.unidentified, .warning, "run_id") { ($0.server["run_id"], $0.record) = (nil, "unknown 1 empty 0") },
+        Case(.unidentified, .unknown, "run_id") { ($0.server["run_id"], $0.record) = (nil, "unknown 1 empty 0") },
         Case(.evicts, .warning, "allkeys-lru, at 100 MB") {
             $0.memory["maxmemory_policy"] = "allkeys-lru"; $0.memory["maxmemory"] = "104857600"
         },
@@ -86,7 +83,7 @@ struct FindingTests {
         Case(.clockOff, .warning, "5 s ahead of ours") { $0.clockOffset = 5_000_000 },
         Case(.clockOff, .warning, "60 s behind ours") { $0.clockOffset = -60_000_500 },
         Case(.permissionsMissing, .problem, costsVote: true, "acquire (+set)") { $0.refusals["+set"] = noPermission },
-        Case(.permissionsMissing, .problem, costsVote: true, "extend (+pexpire)") {
+        Case(.permissionsMissing, .problem, costsVote: true, "renew (+pexpire)") {
             $0.refusals["+pexpire"] = "ERR unknown command 'PEXPIRE', with args beginning with: "
         },
         Case(.permissionsWanted, .warning, "notify a waiter (+publish) and subscribe to releases (+subscribe)") {
@@ -105,7 +102,7 @@ struct FindingTests {
             $0.connectByTLS(server: 90)
             $0.plainPort = "6379"
         },
-        Case(.otherNames, .warning, "a name that this check made up") {
+        Case(.otherNames, .unknown, "a name that this check made up") {
             $0.refusals["+set"] = "NOPERM No permissions to access a key"
         },
     ]

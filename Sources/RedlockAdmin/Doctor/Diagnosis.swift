@@ -4,6 +4,7 @@ package import RedlockCore
 package struct Diagnosis: Sendable {
     package enum Verdict: String, Hashable, Sendable {
         case fine
+        case unknown
         case warnings
         case noQuorum
     }
@@ -61,7 +62,9 @@ package struct Diagnosis: Sendable {
 
     package var verdict: Verdict {
         if !needed.isMet(by: votingNodes) { return .noQuorum }
-        return findings.contains { $0.severity != .note } ? .warnings : .fine
+        let severities = Set(findings.map(\.severity)).subtracting([.note])
+        if severities.isEmpty { return .fine }
+        return severities == [.unknown] ? .unknown : .warnings
     }
 
     package func votes(_ node: String) -> Bool { voters.contains(node) }
@@ -82,6 +85,8 @@ package struct Diagnosis: Sendable {
             let few = voting == 0 ? "none can vote" : "only \(voting) can vote"
             return "\(set): \(few), so nobody can acquire a lock"
         }
+        // Its replicas decide what a single node tolerates.
+        guard reports.count > 1 else { return set }
         let tolerates =
             "tolerates \(tolerates == 0 ? "no failure" : tolerates == 1 ? "1 failure" : "\(tolerates) failures")"
         guard silent > 0 else { return "\(set): \(tolerates)" }
@@ -121,11 +126,5 @@ extension Finding {
 }
 
 extension Diagnosis.Verdict {
-    package var text: String {
-        switch self {
-        case .fine: "fine"
-        case .warnings: "warnings"
-        case .noQuorum: "no quorum"
-        }
-    }
+    package var text: String { self == .noQuorum ? "no quorum" : rawValue }
 }

@@ -43,12 +43,12 @@ package final class Examination: Sendable {
     }
 
     /// The system refuses this process a thread or a descriptor, so the nodes cannot be examined.
-    package struct Scarcity: Error, CustomStringConvertible {
+    package struct OutOfResources: Error, CustomStringConvertible {
         package let description: String
     }
 
     /// Examines each node, and returns the reports in the order of the nodes.
-    package func run(_ expected: Expectations) async throws(Scarcity) -> [NodeReport] {
+    package func run(_ expected: Expectations) async throws(OutOfResources) -> [NodeReport] {
         var parameters = Parameters(nodes: addresses.count)
         parameters.quarantines = expected.quarantines
         parameters.quarantineTimes = expected.quarantineTimes
@@ -63,21 +63,24 @@ package final class Examination: Sendable {
         do throws(ThreadError) {
             found = try outcomes.get()
         } catch {
-            throw Scarcity(description: error.description)
+            throw OutOfResources(description: error.description)
         }
         for case .failure(.connection(.noDescriptor(let text))) in found {
-            throw Scarcity(description: "the system refuses another descriptor: \(text)")
+            throw OutOfResources(description: "the system refuses another descriptor: \(text)")
         }
         return zip(addresses, found).map { address, outcome in
-            NodeReport(
-                node: address.description, host: address.host, outcome: outcome)
+            var report = NodeReport(node: address.description, host: address.host, outcome: outcome)
+            report.ignoredOptions = address.ignoredOptions
+            return report
         }
     }
 
     private func ask(_ address: NodeAddress, _ parameters: Parameters, until deadline: Int64) -> Outcome {
         do throws(ProbeFailure) {
             guard address.store == .redis else {
-                return .success(ServerReport(try Probe.ask(address, by: makeLinks, until: deadline), parameters))
+                var report = ServerReport(try Probe.ask(address, by: makeLinks, until: deadline), parameters)
+                report.remarks += Probe.checkSinglePrimary(of: address, by: makeLinks, until: deadline)
+                return .success(report)
             }
             return .success(
                 try Probe.ask(node: address, key: key, keySpaces, resources: resources, parameters, until: deadline))

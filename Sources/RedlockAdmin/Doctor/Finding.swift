@@ -7,6 +7,8 @@ package struct Finding: Hashable, Sendable {
         case problem
         /// A problem may follow.
         case warning
+        /// The node hides something that the lock depends on.
+        case unknown
         /// Good to know, but no reason to act.
         case note
     }
@@ -19,13 +21,17 @@ package struct Finding: Hashable, Sendable {
         case tlsName, tlsAuthority, tlsExpired, tlsClient, tlsPlain, tlsNeeded, tlsFailed
         // What a TLS connection shows: a certificate that expires soon, and a port without TLS.
         case tlsExpires, plainPort
+        // Its URL.
+        case ignoredOptions
         // What a node is.
-        case replica, topology, noPrimary, slowFailover, partlyDown, proxy, sentinel, hasReplicas, oldVersion, loading,
+        case replica, topology, noPrimary, noReplica, failoverTime, slowFailover, partlyDown, proxy, sentinel,
+            hasReplicas,
+            oldVersion, loading,
             scriptRuns, notServing, unidentified
         // The durability of its data.
         case inQuarantine, recovering, notDurable, forgetsRuns
         // Its memory.
-        case evicts, wouldEvict, evicted, memoryNearlyFull, refusesWrites
+        case evicts, evictionUnknown, wouldEvict, evicted, memoryNearlyFull, refusesWrites
         // Its speed and its clock.
         case slow, slowForTimeout, busy, clockOff, clockUnclear
         // The permissions of the lock's user.
@@ -46,40 +52,32 @@ package struct Finding: Hashable, Sendable {
     package var code: Code
     /// The nodes that the finding is about; empty if it is about the set.
     package var nodes: [String]
-    /// The texts, for one node and for several nodes with the same finding.
-    package var texts: Texts
+    /// What was seen, as a clause about one node.
+    package var seen: String
+    package var risk: String
+    /// What to change.
+    package var change: String
     /// Whether the node's vote does not count because of this.
     package var costsVote: Bool
 
     package init(
-        _ severity: Severity, _ code: Code, seen: Wording, risk: Wording, change: Wording, costsVote: Bool = false,
+        _ severity: Severity, _ code: Code, seen: String, risk: String, change: String, costsVote: Bool = false,
         nodes: [String] = []
     ) {
         self.severity = severity
         self.code = code
         self.nodes = nodes
-        texts = Texts(seen: seen, risk: risk, change: change)
+        self.seen = seen
+        self.risk = risk
+        self.change = change
         self.costsVote = costsVote
     }
-}
-
-extension Finding {
-    package struct Texts: Hashable, Sendable {
-        package var seen: Wording
-        /// The risk.
-        package var risk: Wording
-        /// What to change.
-        package var change: Wording
-    }
-
-    package var seen: String { texts.seen.one }
-    package var risk: String { texts.risk.one }
-    package var change: String { texts.change.one }
 }
 
 /// The settings of the lock's clients, which the findings depend on.
 package struct Expectations: Sendable {
     package var quarantineTimes = QuarantineTimes.standard
+    package var ttl = Nanoseconds.seconds(30)
     package var nodeTimeout = Nanoseconds.milliseconds(500)
     /// Whether the clients have the quarantine on.
     package var quarantines = true

@@ -3,13 +3,13 @@ import RedlockCore
 extension NodeFindings {
     /// Whether clients other than the lock's own may take and delete locks.
     package static func access(_ server: ServerReport, host: String?) -> [Finding] {
-        let risk: Wording = "Any client that reaches {its port|their ports} can take and delete locks."
+        let risk = "Any client that reaches its port can take and delete locks."
         switch server.access {
         case .withPassword, nil: return []
         case .withoutPassword:
             return [
                 Finding(
-                    .warning, .passwordNotNeeded, seen: "{it accepts|they accept} clients without a password",
+                    .warning, .passwordNotNeeded, seen: "it accepts clients without a password",
                     risk: "The password of the URL protects nothing. " + risk,
                     change:
                         "Disable the default user (`user default off`), or set a password for that user (`requirepass`)."
@@ -21,7 +21,7 @@ extension NodeFindings {
             guard host != NodeReport.thisMachine else { return [] }
             return [
                 Finding(
-                    .note, .noPassword, seen: "{it requires|they require} no password", risk: risk,
+                    .note, .noPassword, seen: "it requires no password", risk: risk,
                     change:
                         "Create a user for the lock, and disable the default user (docs/operations/checklist.md#access)."
                 )

@@ -16,15 +16,15 @@ extension NodeFindings {
         if !needed.isEmpty {
             findings.append(
                 Finding(
-                    .problem, .permissionsMissing, seen: "{its user|their users} may not \(uses(of: needed))",
+                    .problem, .permissionsMissing, seen: "its user may not \(uses(of: needed))",
                     risk: needed[0].loss,
                     change: grant(needed), costsVote: true))
         }
-        for group in grouped(refused(.comfort)) {
+        for group in grouped(refused(.feature) + refused(.optional)) {
             findings.append(
                 Finding(
-                    .warning, .permissionsWanted,
-                    seen: "{its user|their users} may not \(uses(of: group))",
+                    group[0].need == .optional ? .note : .warning, .permissionsWanted,
+                    seen: "its user may not \(uses(of: group))",
                     risk: group[0].loss, change: grant(group)))
         }
         if missing.contains(where: { if case .otherNames = $0.verdict { true } else { false } }) {
@@ -42,18 +42,18 @@ extension NodeFindings {
         let names = isOfKeys ? "the key '\(expected.key)'" : "the channel '\(Channel.prefix)\(expected.key)'"
         guard expected.knowsPrefix else {
             return Finding(
-                .warning, .otherNames,
-                seen: "{its user|their users} may not use \(names), a name that this check made up",
-                risk: "This does not show whether {it|they} may use the names of your locks.",
+                .unknown, .otherNames,
+                seen: "its user may not use \(names), a name that this check made up",
+                risk: "This does not show whether it may use the names of your locks.",
                 change: "Give the prefix of your locks' names: --key-prefix lock:")
         }
         return isOfKeys
             ? Finding(
-                .problem, .otherNames, seen: "{its user|their users} may not use \(names)",
-                risk: "{Its vote does|Their votes do} not count for locks with this prefix.",
+                .problem, .otherNames, seen: "its user may not use \(names)",
+                risk: "Its vote does not count for locks with this prefix.",
                 change: "Grant the keys, `~PREFIX*`, and their channels, `&redlock:PREFIX*`.", costsVote: true)
             : Finding(
-                .warning, .otherNames, seen: "{its user|their users} may not use \(names)",
+                .warning, .otherNames, seen: "its user may not use \(names)",
                 risk: "A release does not wake waiting clients: they retry about once a second.",
                 change: "Grant the channels: `&redlock:PREFIX*`.")
     }
@@ -62,8 +62,8 @@ extension NodeFindings {
         permissions.map { "\($0.use) (\($0.rule))" }.enumeration
     }
 
-    private static func grant(_ permissions: [Permission]) -> Wording {
-        "Grant \(permissions.map(\.rule).joined(separator: " ")) to {its user|their users} (ACL SETUSER). "
+    private static func grant(_ permissions: [Permission]) -> String {
+        "Grant \(permissions.map(\.rule).joined(separator: " ")) to its user (ACL SETUSER). "
             + "docs/operations/checklist.md has the whole rule."
     }
 

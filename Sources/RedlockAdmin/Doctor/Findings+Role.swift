@@ -8,8 +8,8 @@ extension NodeFindings {
         case .sentinel:
             return [
                 Finding(
-                    .problem, .sentinel, seen: "{it is a Sentinel, not a server|they are Sentinels, not servers}",
-                    risk: "{It stores no keys, so its vote does|They store no keys, so their votes do} not count.",
+                    .problem, .sentinel, seen: "it is a Sentinel, not a server",
+                    risk: "It stores no keys, so its vote does not count.",
                     change:
                         "Name all Sentinels and the primary in one URL: redis+sentinel://a:26379,b:26379,c:26379/NAME",
                     costsVote: true)
@@ -19,13 +19,13 @@ extension NodeFindings {
         if server.isReplica == true {
             return [
                 Finding(
-                    .problem, .replica, seen: "{it is a replica|they are replicas}",
-                    risk: "{It refuses|They refuse} writes (READONLY).",
-                    change: "Give the {address of the primary|addresses of the primaries}.", costsVote: true)
+                    .problem, .replica, seen: "it is a replica",
+                    risk: "It refuses writes (READONLY).",
+                    change: "Give the address of the primary.", costsVote: true)
             ]
         }
         guard let replicas = server.replicas, replicas > 0 else { return [] }
-        let seen: Wording = "{it has|they have} \(replicas == 1 ? "a replica" : "\(replicas) replicas")"
+        let seen = "it has \(replicas == 1 ? "a replica" : "\(replicas) replicas")"
         guard expected.quarantines else {
             return [
                 Finding(
@@ -38,9 +38,13 @@ extension NodeFindings {
         return [
             Finding(
                 .note, .hasReplicas, seen: seen,
-                risk: "After a failover, clients with a stale DNS entry may go on locking on the old primary.",
+                risk:
+                    "Its failover time is unknown; the default TTL survives about 20 s. After a failover, clients with a stale "
+                    + "DNS entry may go on locking on the old primary.",
                 change:
-                    "With two replicas or more, set `min-replicas-to-write 1`: a primary that has lost them stops granting."
+                    "Make sure that a failover stops the old primary. `min-replicas-to-write 1` does that, at a price: a primary "
+                    + "without a replica refuses all writes. With a single replica, each failover then stops all holders, so set "
+                    + "it only with two or more."
             )
         ]
     }
@@ -54,29 +58,19 @@ extension NodeFindings {
         let event = topology.shards == nil ? "a failover" : "a failover or a move of the hash slot"
         var findings = [
             Finding(
-                .note, .topology, seen: "{it is|each is} \(kind), with the locks on \(entries.joined(separator: ", "))",
+                .note, .topology, seen: "it is \(kind), with the locks on \(entries.joined(separator: ", "))",
                 risk: expected.quarantines
-                    ? "After \(event), holders keep their locks. Requests wait for \(times.request.secondsText), and jobs for \(times.job.secondsText)."
+                    ? "After \(event), requests wait for \(times.request.secondsText), and jobs for \(times.job.secondsText)."
                     : "With the quarantine off, \(event) can give a lock two holders.",
                 change: expected.quarantines
                     ? "Nothing." : "Leave the quarantine on.")
         ]
-        // A lease with the default TTL survives about 20 s, and the failover itself takes a few.
-        if let time = topology.detectionTime, time > .seconds(10) {
-            let setting = topology.shards == nil ? "down-after-milliseconds" : "cluster-node-timeout"
-            findings.append(
-                Finding(
-                    .note, .slowFailover,
-                    seen: "a failover begins only when the primary has been silent for \(time.secondsText)",
-                    risk:
-                        "If the primary crashes, leases with the default TTL may end before another server can renew them. Their holders are told.",
-                    change: "To keep locks through a crash, set `\(setting)` to a third of the locks' TTL or less."))
-        }
+        findings.append(failover(of: topology, replicas: server.replicas, expected: expected))
         if topology.silentSentinels > 0 {
             findings.append(
                 Finding(
                     .warning, .partlyDown,
-                    seen: "\(topology.silentSentinels) of {its|their} Sentinels cannot be reached by the others",
+                    seen: "\(topology.silentSentinels) of its Sentinels cannot be reached by the others",
                     risk: "Without half of the Sentinels, no client can connect, and no failover is possible.",
                     change: "Start the missing Sentinels."))
         }
@@ -96,11 +90,11 @@ extension NodeFindings {
         else { return [] }
         return [
             Finding(
-                .warning, .oldVersion, seen: "{it is|they are} \(version.text)",
+                .warning, .oldVersion, seen: "it is \(version.text)",
                 risk:
-                    "{It is|They are} older than the versions that the lock is tested with, and {has|have} no "
+                    "It is older than the versions that the lock is tested with, and has no "
                     + "users with separate permissions.",
-                change: "Upgrade {it|them} to 7 or later, one node at a time.")
+                change: "Upgrade it to 7 or later, one node at a time.")
         ]
     }
 
@@ -110,9 +104,9 @@ extension NodeFindings {
 
 extension NodeFindings {
     private static func finding(_ notReady: NodeFactsReader.NotReady) -> Finding {
-        func finding(_ code: Finding.Code, _ seen: Wording, _ change: Wording) -> Finding {
+        func finding(_ code: Finding.Code, _ seen: String, _ change: String) -> Finding {
             Finding(
-                .problem, code, seen: seen, risk: "{Its vote does|Their votes do} not count during that time.",
+                .problem, code, seen: seen, risk: "Its vote does not count during that time.",
                 change: change,
                 costsVote: true)
         }
@@ -120,17 +114,17 @@ extension NodeFindings {
         return switch notReady.cause {
         case .loading:
             finding(
-                .loading, "{it is|they are} not ready (\(reason))",
-                "Wait. {Its log shows|Their logs show} the progress.")
+                .loading, "it is not ready (\(reason))",
+                "Wait. Its log shows the progress.")
         case .script:
             finding(
-                .scriptRuns, "a script blocks {it|them} (\(reason))",
+                .scriptRuns, "a script blocks it (\(reason))",
                 "Wait until the script ends. If the script has written nothing yet, SCRIPT KILL or FUNCTION KILL "
                     + "ends the script. SLOWLOG GET shows the script afterwards.")
         case .other:
             finding(
-                .notServing, "{it does|they do} not serve at the moment (\(reason))",
-                "Check what answers at {this address|these addresses}, and {its log|their logs}.")
+                .notServing, "it does not serve at the moment (\(reason))",
+                "Check what answers at this address, and its log.")
         }
     }
 }

@@ -7,7 +7,7 @@ extension NodeFindings {
         guard let (subject, left) = server.security?.firstToExpire, left < Expectations.certificateLeft else {
             return []
         }
-        let change: Wording = "Renew the certificate. Redis reads the new file after CONFIG SET tls-cert-file."
+        let change = "Renew the certificate. Redis reads the new file after CONFIG SET tls-cert-file."
         guard left > .zero else {
             return [
                 Finding(
@@ -19,7 +19,7 @@ extension NodeFindings {
         return [
             Finding(
                 .warning, .tlsExpires, seen: "the certificate of '\(subject)' expires in \(left.text)",
-                risk: "After that no client connects, and {it has|they have} no vote.", change: change)
+                risk: "After that, clients that verify it cannot connect.", change: change)
         ]
     }
 
@@ -28,7 +28,7 @@ extension NodeFindings {
         guard let port = server.security?.plainPort else { return [] }
         return [
             Finding(
-                .note, .plainPort, seen: "{it takes|they take} connections without TLS too, on port \(port)",
+                .note, .plainPort, seen: "it takes connections without TLS too, on port \(port)",
                 risk: "A client with a redis:// URL sends the password in clear text.",
                 change: "Set `port 0` when no client needs the plain port any more.")
         ]
@@ -36,21 +36,22 @@ extension NodeFindings {
 
     /// Why no secure connection came about.
     static func tls(_ failure: TLSFailure) -> Finding {
-        func finding(_ code: Finding.Code, _ change: Wording) -> Finding {
+        func finding(_ code: Finding.Code, _ change: String) -> Finding {
             Finding(
                 .problem, code, seen: "there is no TLS connection (\(failure.description))",
-                risk: "{Its vote does|Their votes do} not count.", change: change, costsVote: true)
+                risk: "Its vote does not count.", change: change, costsVote: true)
         }
         switch failure.kind {
         case .name:
             return finding(
                 .tlsName,
-                "Give the {server a certificate|servers certificates} for this name, or set the right name (`--tls-name`)."
+                "Give the server a certificate for this name, or add the option name=HOST to the URL."
             )
         case .unknownAuthority:
             return finding(
                 .tlsAuthority,
-                "Give the certificate of the authority that signed the server's certificate (`--tls-ca`).")
+                "Prefer ca=FILE. With accept-any-certificate=unsafe, an attacker in the network can pose as the server."
+            )
         case .expired: return finding(.tlsExpired, "Renew the certificate.")
         case .notYetValid: return finding(.tlsExpired, "Check this machine's clock.")
         case .clientCertificate:
@@ -62,7 +63,7 @@ extension NodeFindings {
                 .tlsFailed,
                 "Allow TLS 1.2 or 1.3 (`tls-protocols`). If the server requires a client certificate, give one.")
         case .settings: return finding(.tlsFailed, "Correct the TLS files.")
-        case .closed, .other: return finding(.tlsFailed, "Check {its log|their logs}.")
+        case .closed, .other: return finding(.tlsFailed, "Check its log.")
         }
     }
 }

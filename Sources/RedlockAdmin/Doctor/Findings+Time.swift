@@ -9,7 +9,7 @@ extension NodeFindings {
                 Finding(
                     .problem, .slowForTimeout,
                     seen: "a round trip takes \(trip.median.text), and the node timeout is \(timeout.text)",
-                    risk: "{Its|Their} votes arrive too late to count.",
+                    risk: "Its votes arrive too late to count.",
                     change: "Raise --node-timeout (`nodeTimeout`), or use a node that is closer or less busy.",
                     costsVote: true))
         } else if trip.longest >= timeout || trip.median * Expectations.roundTripsPerTimeout > timeout {
@@ -18,7 +18,7 @@ extension NodeFindings {
                     .warning, .slow,
                     seen: "a round trip takes \(trip.median.text), \(trip.longest.text) at worst; "
                         + "the node timeout is \(timeout.text)",
-                    risk: "Under load, {its|their} votes may arrive too late to count.",
+                    risk: "Under load, its votes may arrive too late to count.",
                     change: "Set the node timeout to 5 to 10 round trips (--node-timeout, `nodeTimeout`), or use a "
                         + "closer node."))
         }
@@ -28,11 +28,11 @@ extension NodeFindings {
                 Finding(
                     .warning, .busy,
                     seen:
-                        "{its event loop is|their event loops are} busy for \(loop.share.percent) of the "
+                        "its event loop is busy for \(loop.share.percent) of the "
                         + "time, \(span)",
-                    risk: "Commands wait for each other: votes arrive late, and extensions fail.",
+                    risk: "Commands wait for each other: votes arrive late, and renewals fail.",
                     change:
-                        "Find out what {it does|they do} (SLOWLOG GET, INFO commandstats), and use separate nodes "
+                        "Find out what it does (SLOWLOG GET, INFO commandstats), and use separate nodes "
                         + "for the lock."
                 ))
         }
@@ -48,14 +48,14 @@ extension NodeFindings {
             return [
                 Finding(
                     .warning, .clockOff,
-                    seen: "{its clock is|their clocks are} \(Nanoseconds(abs(clock.offset.count)).text) "
+                    seen: "its clock is \(Nanoseconds(abs(clock.offset.count)).text) "
                         + "\(clock.offset < .zero ? "behind" : "ahead of") ours (± \(clock.uncertainty.text))",
                     risk:
-                        "If {the clock|a clock} is set forward, locks there end early, and clients quarantine the node from "
+                        "If the clock is set forward, locks there end early, and clients quarantine the node from "
                         + "voting for up to 36 s.",
                     change:
-                        "Let NTP correct {it|them} by slewing (chronyd with `makestep 1 3`). Set "
-                        + "{it only while the node is|them only while the nodes are} stopped."
+                        "Let NTP correct it by slewing (chronyd with `makestep 1 3`). Set "
+                        + "it only while the node is stopped."
                 )
             ]
         }
@@ -63,7 +63,7 @@ extension NodeFindings {
         return [
             Finding(
                 .note, .clockUnclear,
-                seen: "{its clock|their clocks} cannot be compared with ours more precisely than "
+                seen: "its clock cannot be compared with ours more precisely than "
                     + "± \(clock.uncertainty.text)",
                 risk: "A wrong clock would not be noticed.", change: "Run the doctor on a machine that is closer.")
         ]

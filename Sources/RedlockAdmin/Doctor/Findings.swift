@@ -19,6 +19,13 @@ package enum NodeFindings {
                 + permissions(server, expected) + access(server, host: report.host) + certificates(server)
                 + plainPort(server)
         }
+        if !report.ignoredOptions.isEmpty {
+            findings.append(
+                Finding(
+                    .note, .ignoredOptions,
+                    seen: "these options of its URL are ignored: \(report.ignoredOptions.enumeration)",
+                    risk: "They are meant for other clients.", change: "Nothing. `redlock help urls` lists ours."))
+        }
         for index in findings.indices { findings[index].nodes = [report.node] }
         return findings
     }

@@ -4,7 +4,14 @@ internal import RedlockJobs
 package import RedlockPlatform
 package import RedlockRedis
 
-/// Finds the names of locks on all nodes at the same time, by `SCAN`. It changes nothing.
+#if Etcd
+internal import RedlockEtcd
+#endif
+#if PostgreSQL || MySQL
+internal import RedlockSQL
+#endif
+
+/// Finds the names of locks on all nodes at the same time. It changes nothing.
 package struct KeySearch: Sendable {
     /// The approximate number of keys that a node reads in one step. It keeps the node busy for about a millisecond.
     private static let keysPerStep = 1_000
@@ -79,7 +86,31 @@ package struct KeySearch: Sendable {
     }
 
     private func search(_ address: NodeAddress, until deadline: Int64) -> NodeResult {
-        guard address.store == .redis else { return NodeResult(failure: "only Redis nodes can be searched") }
+        var result = NodeResult()
+        func receive(_ keys: [[UInt8]]) -> Bool {
+            add(keys, after: [], to: &result)
+            if BootClock.nanoseconds >= deadline { result.failure = timedOut }
+            return result.failure == nil
+        }
+        switch address.store {
+        #if Etcd
+        case .etcd:
+            if let failure = EtcdScan.scan(at: address, prefix: prefix, receive: receive) { result.failure = failure }
+        #endif
+        #if PostgreSQL || MySQL
+        case .postgreSQL, .mariaDB:
+            do { try SQLKeys.scan(at: address, prefix: prefix, receive: receive) } catch {
+                result.failure = error.description
+            }
+        #endif
+        default: result = searchRedis(address, until: deadline)
+        }
+        return result
+    }
+
+    private var timedOut: String { "the search timed out after \(timeLimit.text); raise --timeout" }
+
+    private func searchRedis(_ address: NodeAddress, until deadline: Int64) -> NodeResult {
         var result = NodeResult()
         var stepDeadline: Int64 { BootClock.nanoseconds + stepTimeout.count }
         do throws(ProbeFailure) {
@@ -97,7 +128,7 @@ package struct KeySearch: Sendable {
                     case .failure(let failure): result.failure = failure.reason
                     }
                 }
-                if scan.cursor != nil { result.failure = "its keys were not all read within \(timeLimit.text)" }
+                if scan.cursor != nil { result.failure = timedOut }
                 // A key that does not exist is redirected while its slot is being moved.
                 let absent = ["GET"].words + [location.keys.record + ":absent".utf8]
                 if location.keys.isOnCluster, try Probe.ask([absent], &connection)[0].showsCluster {

@@ -40,7 +40,9 @@ package struct Location: Sendable {
         }
         defer { link.end() }
         while let event = link.next(until: deadline) {
-            if case .closed(let reason, _) = event { throw .noPrimary(reason) }
+            if case .closed(let reason, let kind) = event {
+                throw kind == .denied ? .givesNoLocks(reason) : .noPrimary(reason)
+            }
             guard case .connected = event else { continue }
             let found = link.inspect { ($0 as? RedisLinks)?.location(of: 0) }
             (server, self.keys, servers) = (found?.servers.primary ?? node, found?.keys ?? keys, found?.servers)

@@ -12,7 +12,7 @@ package enum ProbeFailure: Error, Hashable, Sendable {
     case database(String)
     /// The node accepts no connection from here, for this reason: protected mode, too many clients.
     case turnedAway(String)
-    /// A node of another store than Redis gives this client no locks. The reason also says what to do.
+    /// The node gives this client no locks. The reason also says what to do.
     case givesNoLocks(String)
     /// The Sentinels or the members of a cluster lead to no server that gives this client locks, for this reason.
     case noPrimary(String)

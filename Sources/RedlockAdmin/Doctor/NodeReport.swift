@@ -10,6 +10,8 @@ package struct NodeReport: Sendable {
     package var host: String?
     package var outcome: Result<ServerReport, ProbeFailure>
 
+    package var ignoredOptions: [String] = []
+
     /// The host for the loopback interface and for Unix sockets.
     package static let thisMachine = "this machine"
 

@@ -8,7 +8,9 @@ package struct Permission: Hashable, Sendable {
         /// Without it, the node is useless for the lock.
         case vote
         /// Without it, the lock works with restrictions.
-        case comfort
+        case feature
+        /// Without it, every kind of lock works as well.
+        case optional
     }
 
     /// The rule in an ACL.
@@ -17,7 +19,7 @@ package struct Permission: Hashable, Sendable {
     /// What the lock uses the permission for, to follow "may not".
     package let use: String
     /// The consequence if the permission is missing.
-    package let loss: Wording
+    package let loss: String
     /// A command that needs the permission and changes nothing, on a key that does not exist.
     let trial: [String]
 
@@ -27,16 +29,16 @@ package struct Permission: Hashable, Sendable {
 
     /// All permissions except `+select`, which only a URL with a database needs. Signing in tries that one.
     package static let all = [
-        Permission("+ping", .comfort, "ping the node", "Each connection adds an entry to ACL LOG.", ["PING"]),
+        Permission("+ping", .optional, "ping the node", "Each connection adds an entry to ACL LOG.", ["PING"]),
         Permission(
-            "+client|setname", .comfort, "name a connection",
-            "CLIENT LIST does not say whose connections {it has|they have}. Each connection adds an entry to ACL LOG.",
+            "+client|setname", .optional, "name a connection",
+            "CLIENT LIST does not say whose connections it has. Each connection adds an entry to ACL LOG.",
             ["CLIENT", "SETNAME", "redlock-doctor"]),
         Permission(
-            "+info", .comfort, "ask for the server's state",
-            "Clients refuse the node, unless their quarantine is off.", ["INFO", "server"]),
+            "+info", .feature, "ask for the server's state",
+            "Clients cannot detect restarts and failovers.", ["INFO", "server"]),
         Permission(
-            "+time", .comfort, "read the clock",
+            "+time", .feature, "read the clock",
             "If the clock jumps and ends locks early, clients do not notice. Clients share no quarantine. Waiters can starve, and readers and permits fail.",
             ["TIME"]),
         // With XX, the command sets nothing.
@@ -44,34 +46,34 @@ package struct Permission: Hashable, Sendable {
         Permission("+get", .vote, "check a lock's owner", failedVote, ["GET", key]),
         Permission("+del", .vote, "release", failedVote, ["DEL", key]),
         Permission("+pttl", .vote, "read a lock's remaining time", failedVote, ["PTTL", key]),
-        Permission("+pexpire", .vote, "extend", failedVote, ["PEXPIRE", key, "1"]),
-        Permission("+mget", .comfort, "check the owners of many locks at once", oneByOne, ["MGET", key]),
-        Permission("+exists", .comfort, "look for the wait queues of many locks at once", oneByOne, ["EXISTS", key]),
+        Permission("+pexpire", .vote, "renew", failedVote, ["PEXPIRE", key, "1"]),
+        Permission("+mget", .optional, "check the owners of many locks at once", oneByOne, ["MGET", key]),
+        Permission("+exists", .optional, "look for the wait queues of many locks at once", oneByOne, ["EXISTS", key]),
         Permission("+eval", .vote, "send a new script", failedVote, ["EVAL", script, "1", key]),
         Permission("+evalsha", .vote, "run a script by its digest", failedVote, ["EVALSHA", scriptDigest, "1", key]),
         Permission(
-            "+@sortedset", .comfort, "keep the wait queues, and the readers and holders of permits",
+            "+@sortedset", .feature, "keep the wait queues, and the readers and holders of permits",
             "Clients get locks in no order and can starve, and readers and permits fail.", ["ZCARD", key]),
-        Permission("+publish", .comfort, "notify a waiter", byTheClock, ["PUBLISH", channel, "0"]),
+        Permission("+publish", .feature, "notify a waiter", byTheClock, ["PUBLISH", channel, "0"]),
         Permission(
-            "+pubsub|numsub", .comfort, "ask whether clients wait",
+            "+pubsub|numsub", .optional, "ask whether clients wait",
             "The status of a lock does not count them.",
             ["PUBSUB", "NUMSUB", channel]),
         // Subscribing must come last: between the next two commands, the server refuses other commands.
-        Permission("+subscribe", .comfort, "subscribe to releases", byTheClock, ["SUBSCRIBE", channel]),
-        Permission("+unsubscribe", .comfort, "unsubscribe from them", byTheClock, ["UNSUBSCRIBE", channel]),
+        Permission("+subscribe", .feature, "subscribe to releases", byTheClock, ["SUBSCRIBE", channel]),
+        Permission("+unsubscribe", .feature, "unsubscribe from them", byTheClock, ["UNSUBSCRIBE", channel]),
     ]
 
     private static let script = "return 0"
     private static let scriptDigest = "06d3d9b2060dd51343d5f19f0e531f15c507e3d1"
-    private static let failedVote: Wording =
-        "Each command that {it refuses|they refuse} counts as a failed vote."
-    private static let oneByOne: Wording =
+    private static let failedVote =
+        "Each command that it refuses counts as a failed vote."
+    private static let oneByOne =
         "The scripts of busy clients read their keys one by one, which is slower, and each adds to ACL LOG."
-    private static let byTheClock: Wording =
+    private static let byTheClock =
         "A release does not wake waiting clients: they retry about once a second."
 
-    private init(_ rule: String, _ need: Need, _ use: String, _ loss: Wording, _ trial: [String]) {
+    private init(_ rule: String, _ need: Need, _ use: String, _ loss: String, _ trial: [String]) {
         self.rule = rule
         self.need = need
         self.use = use
@@ -99,6 +101,11 @@ package enum PermissionVerdict: Hashable, Sendable {
     /// The user may run the command, but not on this key or channel.
     case otherNames(String)
 
+    /// How servers, proxies and managed services say that they lack a command.
+    private static let refusals = [
+        "err unknown", "unsupported", "not supported", "not available", "is not allowed", "is disabled",
+    ]
+
     /// Reads the answer to a trial. Any other error means that the permission is there, because the server checks the
     /// permissions first.
     init(_ reply: Reply) {
@@ -111,7 +118,7 @@ package enum PermissionVerdict: Hashable, Sendable {
             // key".
             self = text.contains("to access") ? .otherNames(text) : .missing(text)
         } else {
-            self = text.hasPrefix("ERR unknown command") ? .missing(text) : .granted
+            self = Self.refusals.contains(where: text.lowercased().contains) ? .missing(text) : .granted
         }
     }
 }

@@ -28,15 +28,16 @@ extension SetFindings {
         let (resource, holder, ending) = (key.printable, holder(value, report), ending(value, key))
         guard report.remaining < .forever else {
             return Finding(
-                .problem, .lockNeverEnds, seen: "the key of '\(resource)' has no expiry; it is of \(holder)",
-                risk: "{The node never grants|These nodes never grant} this lock to anybody else.",
-                change: "If that client does not use it any more, \(ending)", nodes: nodes)
+                .problem, .lockNeverEnds, seen: "the key of '\(resource)' has no expiry; it belongs to \(holder)",
+                risk: "This lock is never granted there.",
+                change: "If the key is application data, use --key-prefix. If it is a stale lock, \(ending)",
+                nodes: nodes)
         }
         let time = report.remaining.secondsText
         switch report.state {
         case .held:
             return Finding(
-                .note, .lockHeld, seen: "'\(resource)' is held by \(holder), for another \(time) unless it is extended",
+                .note, .lockHeld, seen: "'\(resource)' is held by \(holder), for another \(time) unless it is renewed",
                 risk: "Others wait until it is released, or until its holder dies and this time is over.",
                 change: "Only if the holder hangs, and nobody can stop it, \(ending)")
         case .split:
@@ -45,7 +46,7 @@ extension SetFindings {
                 seen:
                     "nobody holds '\(resource)', and nobody can acquire it for \(time): several attempts share the nodes",
                 risk: "Clients wait although the lock is free.",
-                change: "Wait. If it is urgent, and the client of an attempt has died, as perhaps \(holder), \(ending)"
+                change: "Wait. If it is urgent, and \(holder) has died, \(ending)"
             )
         case .free, .leftover, .reserved, .unclear: return nil
         }
@@ -53,7 +54,7 @@ extension SetFindings {
 
     /// The holder in words.
     private static func holder(_ value: StoredValue, _ report: LockReport) -> String {
-        guard let (ownerID, label) = value.owner else { return "a client of another kind" }
+        guard let (ownerID, label) = value.owner else { return "another program" }
         let name =
             label.isEmpty ? "a client without a name (owner ID \(ownerID.description.prefix(12)))" : label.printable
         guard case .sharedHolders(let want, _) = report.key, report.holderCount > 1 else { return name }

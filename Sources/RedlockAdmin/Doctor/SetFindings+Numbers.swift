@@ -27,7 +27,7 @@ extension SetFindings {
             guard let fault = stored.fault(above: plausible) else { return nil }
             return Finding(
                 .problem, .badNumber, seen: "the fencing counter of '\(expected.resources[index].printable)' \(fault)",
-                risk: "With fencing, {its vote for this lock fails|their votes for this lock fail}.",
+                risk: "With fencing, its vote for this lock fails.",
                 change:
                     "\(procedure) Its key is:\n\(key.shellWord)",
                 nodes: [report.node])
@@ -48,7 +48,7 @@ extension SetFindings {
             guard let fault = stored.fault(above: plausible) else { return nil }
             return Finding(
                 .problem, .badLowWaterMark, seen: "the low-water mark of the fencing counters \(fault)",
-                risk: "With fencing, {its|their} votes for locks without a number fail.",
+                risk: "With fencing, its votes for locks without a number fail.",
                 change: "\(procedure)", nodes: [report.node])
         }
     }
@@ -75,8 +75,8 @@ extension SetFindings {
             .warning, .numberDenied, seen: "'\(key)' cannot be read: \(text)",
             risk: "With fencing, votes that need it fail.",
             change: text.hasPrefix("NOPERM")
-                ? "Grant the key ~\(key) to {its user|their users}. docs/operations/checklist.md has the whole rule."
-                : "Run the doctor again when {it serves|they serve} commands.",
+                ? "Grant the key ~\(key) to its user. docs/operations/checklist.md has the whole rule."
+                : "Run the doctor again when it serves commands.",
             nodes: [node])
     }
 }
@@ -90,7 +90,7 @@ extension StoredNumber {
         case .number(let number) where number >= Limits.highestFencingToken:
             "is \(number), which leaves no higher number"
         case .number(let number) where number > plausible:
-            "is \(number), which is beyond all clocks, and too few nodes confirm it"
+            "is \(number), which is implausibly high, and too few nodes confirm it"
         case .malformed(let what): "is not a number that nodes store: \(what)"
         case .number, .missing, .refused: nil
         }

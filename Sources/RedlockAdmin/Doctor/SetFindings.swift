@@ -48,9 +48,9 @@ enum SetFindings {
         reports.filter { $0.server?.quarantine != nil }.map { report in
             var finding = Finding(
                 .problem, .recovering,
-                seen: "{it is new or has|they are new or have} lost data recently, and another node has no vote",
+                seen: "it is new or has lost data recently, and another node has no vote",
                 risk: "For \(expected.quarantineTimes.recovery.secondsText) after the first client has connected, "
-                    + "{its grant counts|their grants count} only if all nodes grant. Holders can still renew.",
+                    + "its grant counts only if all nodes grant. Holders can still renew.",
                 change: "Fix the other node, or wait.", costsVote: true)
             finding.nodes = [report.node]
             return finding
@@ -66,23 +66,29 @@ enum SetFindings {
                 Finding(
                     .problem, .noQuorum,
                     seen: nodes == 1
-                        ? "the vote of the only node\(list) does not count"
+                        ? "the only node\(list) is unusable"
                         : "\(voting == 0 ? "none" : "only \(voting)") of \(nodes) nodes\(list) can vote; a quorum is \(quorum)",
                     risk: "Nobody can acquire a lock, and holders may lose theirs.",
-                    change: nodes == 1 ? "Fix the problem above." : "Fix the nodes above whose votes do not count.")
+                    change: nodes == 1 ? "Fix the problem above." : "Fix the problems above.")
             ]
         }
         guard voting == quorum else { return [] }
-        let lacks = voting < nodes
+        guard nodes > 1 else {
+            return [
+                Finding(
+                    .note, .noSpare, seen: "there is only one node\(list)",
+                    risk:
+                        "While it is down, nobody can acquire a lock. Holders with the default TTL survive about 20 s of that.",
+                    change: "For more availability, use three or five nodes.")
+            ]
+        }
+        let down = nodes - voting
         return [
             Finding(
-                nodes == 1 ? .note : .warning, .noSpare,
-                seen: nodes == 1
-                    ? "there is only one node\(list)" : "every vote\(list) is needed: there is no spare node",
-                risk: "If \(nodes == 1 ? "it" : "one more") fails, nobody can acquire a lock, and holders lose theirs.",
-                change: lacks
-                    ? "Fix the nodes above whose votes do not count soon."
-                    : "For more availability, use three or five nodes.")
+                .warning, .noSpare,
+                seen: down > 0 ? "\(down) of \(nodes) nodes\(list) cannot vote" : "both nodes\(list) are needed",
+                risk: "The next failure stops all locks.",
+                change: down > 0 ? "Fix the problems above." : "For more availability, use three or five nodes.")
         ]
     }
 

@@ -49,6 +49,25 @@ extension Probe {
         return answers
     }
 
+    /// Asks each host of a PostgreSQL node, and remarks if several servers accept writes.
+    static func checkSinglePrimary(of address: NodeAddress, by makeLinks: LinkMaker, until deadline: Int64)
+        -> [NodeFacts.Remark]
+    {
+        guard address.store == .postgreSQL, !address.otherMembers.isEmpty else { return [] }
+        let primaries = address.members.compactMap { member in
+            // A host that hangs must leave time for the others.
+            let end = (BootClock.nanoseconds + deadline) / 2
+            return try? ask(address.server(member), by: makeLinks, until: end).handshake.primary.get()
+        }
+        guard Set(primaries.map(\.incarnation)).count > 1 else { return [] }
+        return [
+            NodeFacts.Remark(
+                seen: "several of its hosts accept writes",
+                risk: "Clients that reach different hosts get the same lock.",
+                change: "Name only one primary and its standbys. Give independent servers a URL each.")
+        ]
+    }
+
     /// Throws if the link has ended.
     private static func check(_ event: LinkEvent) throws(ProbeFailure) {
         guard case .closed(let reason, let kind) = event else { return }
@@ -83,15 +102,15 @@ extension NodeFindings {
         if server.isReplica == true {
             findings.append(
                 Finding(
-                    .problem, .replica, seen: "{it is a replica|they are replicas}",
-                    risk: "{It takes no writes, so its vote does|They take no writes, so their votes do} not count.",
-                    change: "Give the {address of the primary|addresses of the primaries}.",
+                    .problem, .replica, seen: "it is a replica",
+                    risk: "It takes no writes, so its vote does not count.",
+                    change: "Give the address of the primary.",
                     costsVote: true))
         }
         findings += server.remarks.map {
             Finding(
-                $0.costsVote ? .problem : .warning, .storeRemark, seen: "\($0.seen)", risk: "\($0.risk)",
-                change: "\($0.change)", costsVote: $0.costsVote)
+                $0.costsVote ? .problem : .warning, .storeRemark, seen: $0.seen, risk: $0.risk, change: $0.change,
+                costsVote: $0.costsVote)
         }
         return findings + quarantine(server, expected) + speed(server, expected) + clock(server)
     }
