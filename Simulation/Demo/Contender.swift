@@ -24,11 +24,12 @@ struct Contender: Sendable {
                     try await Task.sleep(for: time)
                     timeline.say("\(name) is done with the work")
                 } catch {
-                    timeline.say("\(name) stops working, \(Timeline.text(lease.remaining)) before the validity ends")
+                    timeline.say(
+                        "\(name) stops working, \(Timeline.text(lease.validUntil - .now)) before the lease expires")
                 }
             }
         } catch let error as RedlockError {
-            timeline.say("\(name) gets the error \(error.code.rawValue): \(error.message)")
+            timeline.say("\(name) gets an error from withLock: \(error.message)")
         } catch {
             timeline.say("\(name) failed: \(error)")
         }

@@ -12,7 +12,7 @@ struct Demo {
     private static let help = """
         usage: redlock-demo
         Starts five redis-servers on this machine, kills some of them while two
-        contenders want one lock, and shows what becomes of it. About twenty seconds.
+        contenders want one lock, and shows what happens. It takes about twenty seconds.
         """
 
     static func main() async throws {
@@ -54,7 +54,7 @@ struct Demo {
         _ cluster: LocalCluster, _ timeline: Timeline, _ anna: Contender, _ bert: Contender
     ) async throws {
         timeline.scene(
-            "The servers are new, and cannot know that nobody holds a lock. So Anna waits for their quarantine.")
+            "New servers look like servers that have lost their locks, so Anna waits out a short quarantine.")
         let annasWork = Task { await anna.work(for: .seconds(60), waitingUpTo: .seconds(20)) }
         await timeline.waitForHolder()
         timeline.scene("Anna works. Bert requests the lock too, and has to wait.")
@@ -67,13 +67,13 @@ struct Demo {
         for node in cluster.nodes { try node.start() }
         try await Task.sleep(for: .seconds(5))
 
-        timeline.scene("kill -9 of nodes 1 and 2. Anna has three of five: a quorum. She keeps the lock and extends it.")
+        timeline.scene("kill -9 of nodes 1 and 2. Anna has three of five: a quorum. She keeps the lock and renews it.")
         cluster.nodes[0].kill()
         cluster.nodes[1].kill()
         try await Task.sleep(for: .seconds(2))
 
         timeline.scene(
-            "kill -9 of node 3. Two of five are not a quorum. Anna gets the loss before her lease expires, and stops.")
+            "kill -9 of node 3. Two of five are not a quorum. Anna is told to stop before her lease expires.")
         cluster.nodes[2].kill()
         await annasWork.value
 

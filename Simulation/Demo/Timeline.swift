@@ -23,10 +23,10 @@ final class Timeline: Sendable {
         print(
             """
             A lock over \(nodes) independent redis-servers: held when \(nodes / 2 + 1) of \(nodes) say so.
-            Resource '\(resource)', ttl \(Self.text(ttl)), extended at every third of it.
+            Resource '\(resource)', ttl \(Self.text(ttl)), renewed every second.
             Nodes 1 to \(nodes): \(cluster.nodes.map { "127.0.0.1:\($0.port)" }.joined(separator: ", "))
 
-            Each node's vote, 1 to \(nodes):  + granted   - refused   q in quarantine   x cannot be reached   . not in yet
+            Each node's vote, 1 to \(nodes):  + granted   - refused   q in quarantine   x unreachable   . pending
             """)
     }
 
@@ -63,14 +63,14 @@ final class Timeline: Sendable {
         let left = event.remaining.map { Self.text($0) } ?? ""
         switch event.kind {
         case .acquired: line(name, votes(event), "ACQUIRED, valid for \(left)")
-        case .extended: line(name, votes(event), "extended, valid for \(left)")
-        case .notExtended:
-            if isNew(event, of: name) { line(name, votes(event), "not extended (and tries again), valid for \(left)") }
-        case .lost: line(name, votes(event), "LOST, told \(left) ahead: \(event.reason)")
+        case .renewed: line(name, votes(event), "renewed, valid for \(left)")
+        case .renewalFailed:
+            if isNew(event, of: name) { line(name, votes(event), "renewal failed; retrying. Valid for \(left)") }
+        case .lost: line(name, votes(event), "LOST, \(left) before the lease expires: \(event.reason)")
         case .released: line(name, String(repeating: " ", count: nodes), "released")
         case .refused: line(name, votes(event), "REFUSED: \(event.reason)")
         case .retry:
-            if isNew(event, of: name) { line(name, votes(event), "tries again and again: \(event.reason)") }
+            if isNew(event, of: name) { line(name, votes(event), "retrying: \(event.reason)") }
         default: break
         }
         if event.kind == .acquired || event.kind == .refused {

@@ -143,9 +143,9 @@ private final class Lookout: @unchecked Sendable {
             if isComplete { output.write(ClientReport(.ready, at: MachineClock.now())) }
         case .vote where event.votes.first?.kind == .errorReply:
             output.write(ClientReport(.errorReply, at: MachineClock.now()))
-        case .extended, .notExtended:
+        case .renewed, .renewalFailed:
             // A lease that is renewed notifies only the observer. The lease has its new end after this batch.
-            for contender in contenders { contender.mayHaveBeenExtended(event.kind == .extended) }
+            for contender in contenders { contender.mayHaveBeenExtended(event.kind == .renewed) }
         case .nodeQuarantined:
             guard let name = event.node, let node = nodes.firstIndex(where: { $0.contains(name) }),
                 let remaining = event.remaining

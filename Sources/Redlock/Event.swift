@@ -21,7 +21,7 @@ extension Redlock {
             public static let queued = Kind(rawValue: "queued")
             /// An attempt began: all nodes are being asked. ``Event/attempt`` is its number.
             public static let attempt = Kind(rawValue: "attempt")
-            /// A node voted on an attempt or an extension. The vote is the only one in ``Event/votes``.
+            /// A node voted on an attempt or a renewal. The vote is the only one in ``Event/votes``.
             public static let vote = Kind(rawValue: "vote")
             /// The fencing token was too low, so the nodes are offered ``Event/fencingToken``. This takes another
             /// round trip.
@@ -32,20 +32,20 @@ extension Redlock {
             public static let acquired = Kind(rawValue: "acquired")
             /// The caller got an error instead of a lock.
             public static let refused = Kind(rawValue: "refused")
-            /// The lease was extended. It is valid for ``Event/remaining``.
-            public static let extended = Kind(rawValue: "extended")
-            /// An extension failed. The lease is still valid for ``Event/remaining``.
-            public static let notExtended = Kind(rawValue: "notExtended")
+            /// The lease was renewed, automatically or by `extend`. It is valid for ``Event/remaining``.
+            public static let renewed = Kind(rawValue: "renewed")
+            /// A renewal failed. The lease is still valid for ``Event/remaining``.
+            public static let renewalFailed = Kind(rawValue: "renewalFailed")
             /// A node that did not have the lease's key has it now. ``Event/node`` is its endpoint.
             public static let repaired = Kind(rawValue: "repaired")
             /// A loss has become likely. The lease is still valid for ``Event/remaining``. Reported once for each of
             /// two reasons:
             ///
-            /// - Extensions fail.
+            /// - Renewals fail.
             /// - Exactly a quorum of nodes has the key, though there are more nodes, and repair has not changed that
             ///   in a fifth of the TTL (in up to two fifths if the node timeout is more than a tenth of the TTL).
             public static let atRisk = Kind(rawValue: "atRisk")
-            /// The lease is no longer at risk: it was extended, and more than a quorum of nodes has its key.
+            /// The lease is no longer at risk: it was renewed, and more than a quorum of nodes has its key.
             public static let recovered = Kind(rawValue: "recovered")
             /// The lease is lost, and its holder knows it. Its validity ends in ``Event/remaining``. A shutdown or a hand-over is no loss.
             public static let lost = Kind(rawValue: "lost")
@@ -144,7 +144,7 @@ extension Redlock {
         public var pause: Duration?
         /// The reason in words; empty if there is nothing to say.
         public var reason = ""
-        /// The code of the error, in ``Kind/retry``, ``Kind/refused``, ``Kind/notExtended``, ``Kind/lost`` and some events of runs; nil in all other
+        /// The code of the error, in ``Kind/retry``, ``Kind/refused``, ``Kind/renewalFailed``, ``Kind/lost`` and some events of runs; nil in all other
         /// events. It tells ordinary contention (`heldByAnother`) from an outage (`unavailable`).
         public var code: RedlockError.Code?
 
@@ -158,19 +158,26 @@ extension Redlock {
 extension Redlock.Event: CustomStringConvertible {
     /// One line for a log.
     public var description: String {
-        var parts = [kind.rawValue]
-        if let resource { parts.append("'\(resource)'") }
-        if let node { parts.append(node) }
+        let subject = [kind.rawValue.inWords, resource.map { "'\($0)'" }, node].compactMap { $0 }
+        var parts = [subject.joined(separator: " ")]
         if let run { parts.append("run \(run.printable)") }
         if let lease { parts.append("lease \(lease.printable)") }
         if position > 0 { parts.append("position \(position)") }
         if attempt > 0 { parts.append("attempt \(attempt)") }
         if let fencingToken { parts.append("token \(fencingToken)") }
-        if let remaining { parts.append("for \(Int((remaining / .milliseconds(1)).rounded())) ms") }
-        if let waited { parts.append("after a wait of \(Int((waited / .milliseconds(1)).rounded())) ms") }
-        if let held { parts.append("held for \(Int((held / .milliseconds(1)).rounded())) ms") }
-        if !reason.isEmpty { parts.append(reason) }
-        if !votes.isEmpty { parts.append("[" + votes.map(\.description).joined(separator: "; ") + "]") }
-        return parts.joined(separator: " ")
+        if let remaining { parts.append("\(remainingLabel) \(remaining.millisecondsText)") }
+        if let waited { parts.append("waited \(waited.millisecondsText)") }
+        if let held { parts.append("held for \(held.millisecondsText)") }
+        guard kind != .vote else { return (parts + votes.map(\.description)).joined(separator: ", ") }
+        return parts.joined(separator: ", ") + (reason.isEmpty ? "" : ": \(reason)") + votes.failuresText
     }
+
+    private var remainingLabel: String {
+        if [.retry, .nodeDisconnected, .runDelayed].contains(kind) { return "retrying in" }
+        return kind == .nodeQuarantined ? "for" : "expires in"
+    }
+}
+
+extension Duration {
+    fileprivate var millisecondsText: String { "\(Int((self / .milliseconds(1)).rounded())) ms" }
 }

@@ -1,11 +1,11 @@
 internal import RedlockCore
 
 extension Redlock {
-    /// The state of an instance: whether it can acquire locks now, and what it has to do. For readiness probes and gauges.
+    /// The state of a client: whether it can acquire locks now, and what it has to do. For gauges and alerts.
     public struct Health: Hashable, Sendable {
         /// How many nodes are in the list, or in both lists together.
         public let nodes: Int
-        /// How many nodes vote now: they are connected, do not hang, and have at most 3 s of a quarantine left.
+        /// How many nodes vote now: they are connected, accept writes, and have at most 3 s of a quarantine left.
         public let voting: Int
         /// How many votes a lock needs: more than half of the nodes.
         public let quorum: Int
@@ -21,7 +21,9 @@ extension Redlock {
         public let owedReleases: Int
     }
 
-    /// The state of this instance now. It sends no command, and needs no observer.
+    /// The state of this client now.
+    ///
+    /// It sends each connected node a write that changes nothing. So it takes one round trip, and at most the node timeout.
     ///
     /// With ``Configuration/partitions``, the votes are those of the worst partition, and the first call connects all of them.
     public var health: Health {
@@ -37,15 +39,31 @@ extension Redlock {
 
     /// The commands of locks that this instance has sent, to all nodes together.
     package var commandsSent: Int {
-        get async { await healthOfPartitions().map(\.commands).reduce(0, +) }
+        get async {
+            var count = 0
+            for driver in drivers { count += await driver.health().commands }
+            return count
+        }
     }
 
     private func healthOfPartitions() async -> [RedlockCore.Health] {
-        var all: [RedlockCore.Health] = []
-        for driver in drivers {
-            let answering = Answering<RedlockCore.Health>()
-            all.append(await answering.wait { driver.post(.health(answering)) })
+        await withTaskGroup(of: RedlockCore.Health.self) { group in
+            for driver in drivers { group.addTask { await driver.healthAfterTrialWrite() } }
+            return await group.reduce(into: []) { $0.append($1) }
         }
-        return all
+    }
+}
+
+extension Driver {
+    fileprivate func health(refusing: NodeSet = NodeSet()) async -> Health {
+        let answering = Answering<Health>()
+        return await answering.wait { post(.health(refusing: refusing, answering)) }
+    }
+
+    fileprivate func healthAfterTrialWrite() async -> Health {
+        var trial = AdminRequest.trialWrite
+        trial.nodes = await health().voting
+        let answers = await adminRequest(trial)
+        return await health(refusing: NodeSet(first: answers.count).filter { !answers[$0].isSuccess })
     }
 }

@@ -116,7 +116,7 @@ extension Lease {
     public func detach() async throws(RedlockError) -> LeaseTicket {
         guard mode == .exclusive, !state.withLock({ $0.hasMinimumHold }) else {
             throw RedlockError(
-                .invalidArgument, "only an exclusive lock of one resource without a minimum hold can be handed on",
+                .invalidArgument, "only an exclusive lock of one resource without a minimum hold can become a ticket",
                 resource: resource)
         }
         try await extend()
@@ -165,11 +165,11 @@ extension Redlock {
             guard await isOver(ticket, key) else {
                 throw RedlockError(
                     .unavailable,
-                    "no quorum of these nodes extended the lease of this ticket, but it may still be held",
+                    "too few nodes extended the ticket's lease; it may still be held, so retry",
                     resource: ticket.resource, votes: error.votes)
             }
             throw RedlockError(
-                .lost, "the lease of this ticket is over: it has expired, or was released, or the nodes have lost it",
+                .lost, "the ticket's lease has expired, was released, or was lost by the nodes",
                 resource: ticket.resource,
                 votes: error.votes)
         }

@@ -100,7 +100,7 @@ extension LockKind {
         case .exclusive: return
         case _ where resource.isSeveral:
             problem =
-                "several resources have only a plain lock together: not a shared one, a permit, a minimum hold, or a leader"
+                "several resources can only be locked exclusively, without a minimum hold or a leader"
         case .permit(let count) where !Self.permits.contains(count):
             problem = "the number of permits is \(count); it must be from 1 to \(Limits.permits)"
         case .minimumHold(let minimum) where !(.zero...Self.longest).contains(minimum):

@@ -66,10 +66,26 @@ public struct NodeVote: Hashable, Sendable, CustomStringConvertible {
         self.detail = detail
     }
 
-    /// One line: `10.0.0.1:6379 errorReply (OOM command not allowed …)`.
-    public var description: String {
-        detail.isEmpty ? "\(node) \(kind.rawValue)" : "\(node) \(kind.rawValue) (\(detail))"
+    /// One line: `10.0.0.1:6379: OOM command not allowed …`.
+    public var description: String { "\(node): \(text)" }
+
+    package var text: String { detail.isEmpty ? kind.rawValue.inWords : detail }
+}
+
+extension [NodeVote] {
+    /// The nodes that failed, grouped by their reason: ` (a, b: Connection refused; c: timed out)`. Empty if none did.
+    package var failuresText: String {
+        let failures = filter { [.timedOut, .unreachable, .errorReply, .quarantined, .sameServer].contains($0.kind) }
+        let groups = Dictionary(grouping: failures, by: \.text).map { reason, votes in
+            "\(votes.map(\.node).joined(separator: ", ")): \(reason)"
+        }
+        return groups.isEmpty ? "" : " (\(groups.sorted().joined(separator: "; ")))"
     }
+}
+
+extension String {
+    /// A code for people: `timedOut` becomes `timed out`.
+    package var inWords: String { map { $0.isUppercase ? " \($0.lowercased())" : "\($0)" }.joined() }
 }
 
 extension NodeVote {
@@ -83,23 +99,23 @@ extension NodeVote {
             switch vote {
             case .pending: (.pending, "")
             case .granted: (.granted, "")
-            case .fencingTokenTooLow(let highest): (.fencingTokenTooLow, "it has \(highest)")
+            case .fencingTokenTooLow(let highest): (.fencingTokenTooLow, "its fencing counter is \(highest)")
             case .heldByAnother: (.heldByAnother, "")
             case .missing: (.missing, "")
             case .notAsked: (.notAsked, "")
             case .failed(.timedOut): (.timedOut, "")
-            case .failed(.stalled): (.timedOut, "it has not answered earlier commands either")
+            case .failed(.stalled): (.timedOut, "timed out, and has not answered since")
             case .failed(.unreachable(let reason)): (.unreachable, reason)
             case .failed(.connectionLost(let reason)): (.unreachable, reason)
             case .failed(.errorReply(let text)): (.errorReply, text)
-            case .failed(.protocolViolation(let what)): (.errorReply, "no answer to the command: \(what)")
+            case .failed(.protocolViolation(let what)): (.errorReply, "unexpected reply: \(what)")
             case .failed(.implausibleNumber(let number)): (.errorReply, Self.implausible(number))
             case .failed(.overloaded): (.overloaded, "")
             case .failed(.sameServer(let first)): (.sameServer, "the same server as \(name(first))")
             case .failed(.quarantined(let quarantine, let moment)):
                 (
                     .quarantined,
-                    "for another \((quarantine.until - moment).secondsRoundedUp) s: \(quarantine.message)"
+                    "\(quarantine.message); \((quarantine.until - moment).secondsRoundedUp) s of quarantine left"
                 )
             }
         self.detail = ownDetail.isEmpty ? detail : ownDetail
@@ -108,7 +124,7 @@ extension NodeVote {
 
 extension NodeVote {
     private static func implausible(_ number: Int64) -> String {
-        "it reports the fencing counter \(number), which no clock can have proposed; "
+        "it reports the fencing counter \(number), which is implausibly high; "
             + "see docs/operations/maintenance.md#correcting-a-fencing-counter"
     }
 }

@@ -32,10 +32,9 @@ extension Quarantine {
         case .dataLoss(.restored): "it was marked as restored from a backup"
         case .recovering: "it is new or has lost data recently, so its grant counts only if all nodes grant"
         case .clockJumped(let gain):
-            "its clock gained \(gain.millisecondsRoundedUp) ms on ours, so locks on it may have ended early"
+            "its clock jumped forward by \(gain.millisecondsRoundedUp) ms, so its locks may have expired early"
         case .keyGone(let early):
-            "a lock of this process was gone \(early.millisecondsRoundedUp) ms before its time, on this node and not on "
-                + "others: the node's clock jumped, or the node lost or deleted the key; it may have lost other locks too"
+            "it lost a lock \(early.millisecondsRoundedUp) ms before its expiry, and may have lost others"
         }
     }
 }

@@ -4,12 +4,14 @@ package import RedlockCore
 
 extension Redlock {
     /// What each node says about each key, or why it says nothing. It also waits for connections that are being made.
-    package func look(at keys: [[UInt8]]) async -> [[Result<KeyReport, Vote.Failure>]] {
+    package func look(at keys: [[UInt8]], endingAtQuorum: Bool = false) async -> [[Result<KeyReport, Vote.Failure>]] {
         let groups = Dictionary(grouping: keys.indices) { partition(of: keys[$0]) }
         // All partitions are asked before the first answer is awaited.
         let adminRequests = groups.map { partition, indices in
             let answering = Answering<[AdminRequest.Answers]>()
-            drivers[partition].post(.adminRequest(.look(indices.map { keys[$0] }), answering))
+            var request = AdminRequest.look(indices.map { keys[$0] })
+            request.endsAtQuorum = endingAtQuorum
+            drivers[partition].post(.adminRequest(request, answering))
             return (indices, answering)
         }
         var reports: [[Result<KeyReport, Vote.Failure>]] = keys.map { _ in [] }
@@ -56,7 +58,7 @@ extension AdminRequest.Answers {
     /// What the node says about one of the keys that it was asked for. Time has passed since it said it.
     fileprivate func report(onKey index: Int, at now: Instant) -> Result<KeyReport, Vote.Failure> {
         if let failure { return .failure(failure) }
-        switch all[index] {
+        switch all.dropFirst(index).first {
         case .key(var report):
             if report.remaining < .forever { report.remaining = max(report.remaining - (now - at), .zero) }
             return .success(report)

@@ -73,6 +73,11 @@ extension Lease {
 
     /// Whether the release has failed to leave the rest of the minimum hold on a quorum.
     package var isMinimumHoldLost: Bool { state.withLock { $0.isMinimumHoldLost } }
+
+    /// Whether the nodes have kept other clients out until this instant, even if the holder was told to stop before.
+    package func wasExclusive(until instant: ContinuousClock.Instant) -> Bool {
+        instant < validUntil && !state.withLock { $0.mayHaveLostKeys }
+    }
 }
 
 /// The task executor that the current task prefers. A new task does not inherit it.

@@ -12,7 +12,7 @@ internal import RedlockRedis
 ///
 /// // Waits up to 30 s for the lock. Without `waitingUpTo` it does not wait.
 /// try await redlock.withLock("invoice:42", waitingUpTo: .seconds(30)) { lease in
-///     // The lock is extended while this runs. If it is lost, this task is cancelled before the lock expires.
+///     // The lock is renewed while this runs. If it is lost, this task is cancelled before the lock expires.
 ///     try await charge()
 /// }
 ///
@@ -178,7 +178,7 @@ extension Redlock {
     ///   - body: The work that needs the lock. Its argument is the lease.
     /// - Returns: The value that `body` returned.
     /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled before it had the lock; or ``RedlockError`` with
-    ///   the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `lost`, `shutDown` or `invalidArgument`.
+    ///   the code `heldByAnother`, `alreadyHeld`, `unavailable`, `accessDenied`, `expired`, `lost`, `shutDown` or `invalidArgument`.
     public func withLock<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration = Redlock.defaultTTL,
         waitingUpTo wait: Duration = .zero, reentrant: Bool = false, isolation: isolated (any Actor)? = #isolation,
@@ -236,8 +236,8 @@ extension Redlock {
     ///   - ttl: How long the lock lasts unless it is renewed: 10 ms to 24 hours. Default 30 s.
     ///   - wait: As in ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``. Default zero.
     ///   - autoRenew: Whether the lease is renewed after a third of its TTL, and at least every 5 s. Default true. Otherwise call ``Lease/extend(ttl:)``.
-    /// - Throws: `CancellationError`; or ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `shutDown`
-    ///   or `invalidArgument`.
+    /// - Throws: `CancellationError`; or ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `shutDown`,
+    ///   `accessDenied` or `invalidArgument`.
     public func acquire<Held>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held> = .exclusive, ttl: Duration = Redlock.defaultTTL,
         waitingUpTo wait: Duration = .zero, autoRenew: Bool = true
@@ -317,7 +317,7 @@ extension Redlock {
         details.isScoped = renewal == .scoped
         details.mode = isSeveral ? .several : .exclusive
         if details.maximumAttempts != wait.attemptsLeft { details.maximumAttempts = wait.attemptsLeft }
-        details.endsIfDenied = wait.endsIfDenied && !hasChangingCredentials
+        details.endsIfDenied = !hasChangingCredentials
         var hasFencing = kind.isFenced || configuration.fencing
         try kind.apply(to: &details, hasFencing: &hasFencing, resource)
         if hasFencing { details.wallClock = WallClockReading(microseconds: driver.clock.wall, at: driver.clock.now()) }

@@ -22,8 +22,8 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let alreadyHeld = Code(rawValue: "alreadyHeld")
         /// Until the wait was over, fewer nodes than a quorum could be asked.
         public static let unavailable = Code(rawValue: "unavailable")
-        /// Too many nodes refuse the user, the password or the commands. Only calls that would wait for ever throw it,
-        /// and only if the password is fixed.
+        /// Too many nodes reject this client's user, password, permissions, database or TLS settings. It ends any wait: at once, or
+        /// after 30 s if the settings have worked before. If the password can change while the client runs, calls wait instead.
         public static let accessDenied = Code(rawValue: "accessDenied")
         /// The validity was over before the lock was acquired or extended.
         public static let expired = Code(rawValue: "expired")
@@ -44,7 +44,7 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let released = Code(rawValue: "released")
         /// `shutdown()` was called.
         public static let shutDown = Code(rawValue: "shutDown")
-        /// An argument is outside its range. The message names the argument and the rule.
+        /// An argument is outside its range, or the lock's name is that of a key without an expiry. The message names the argument and the rule.
         public static let invalidArgument = Code(rawValue: "invalidArgument")
         /// The operating system refused something, usually a file descriptor.
         public static let system = Code(rawValue: "system")
@@ -79,11 +79,10 @@ public struct RedlockError: Error, Hashable, Sendable {
 }
 
 extension RedlockError: CustomStringConvertible {
-    /// One line: the code, the resource, the message and the votes.
+    /// One line for people: what happened to which lock, and the nodes that failed. Programs read ``code`` and ``votes``.
     public var description: String {
-        let name = resource.map { " '\($0)'" } ?? ""
-        let votes = votes.isEmpty ? "" : " [" + self.votes.map(\.description).joined(separator: "; ") + "]"
-        return "\(code.rawValue)\(name): \(message)\(votes)"
+        guard let resource, !message.contains("lock '") else { return message + votes.failuresText }
+        return "\(code == .lost ? "lost lock" : "lock") '\(resource)': \(message)\(votes.failuresText)"
     }
 }
 

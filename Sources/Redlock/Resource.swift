@@ -102,7 +102,7 @@ extension Redlock.Configuration {
         let names = resources.names
         guard (1...Limits.names).contains(names.count) else {
             throw RedlockError(
-                .invalidArgument, "\(names.count) resources are to be locked together; it must be 1 to \(Limits.names)")
+                .invalidArgument, "\(names.count) resources are given; one lock takes 1 to \(Limits.names)")
         }
         if let twice = names.indices.dropFirst().first(where: { names[$0] == names[$0 - 1] }) {
             throw RedlockError(

@@ -6,10 +6,8 @@ package struct Wait: Sendable {
     let deadline: Instant
     /// Nil if there is no limit.
     var attemptsLeft: Int?
-    /// Whether the caller would wait for ever, so that a wrong password must end the wait.
-    package var endsIfDenied = false
 
-    static let endless = Wait(deadline: .distantFuture, attemptsLeft: nil, endsIfDenied: true)
+    static let endless = Wait(deadline: .distantFuture, attemptsLeft: nil)
 }
 
 extension Redlock {

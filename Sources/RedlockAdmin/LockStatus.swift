@@ -224,9 +224,14 @@ extension LockStatus.Kind {
 extension LockStatus.Owner: CustomStringConvertible {
     /// The name, and the first digits of the owner ID.
     public var description: String {
-        if isForeign { return "another client (\(id.printable))" }
-        return (name.isEmpty ? "a client without a name" : name.printable)
-            + " (owner \(id.prefix(Self.shownDigits)))"
+        isForeign ? "another program (value: \(id.printable))" : "\(processName), owner \(id.prefix(Self.shownDigits))"
+    }
+
+    /// `web-3 (pid 4711)`, and the text that the client has added to its name.
+    package var processName: String {
+        let words = name.printable.split(separator: " ").filter { !$0.hasPrefix("start=") }
+        guard !words.isEmpty else { return "an unnamed client" }
+        return words.map { $0.hasPrefix("pid=") ? "(pid \($0.dropFirst(4)))" : $0 }.joined(separator: " ")
     }
 
     /// Digits of an owner ID that `Redlock.breakLock(_:ownerID:ifHolder:)` accepts in its place.
@@ -236,20 +241,20 @@ extension LockStatus.Owner: CustomStringConvertible {
 extension LockStatus.Waiter: CustomStringConvertible {
     /// The name, and what is unusual about the request: `web-3 pid=4711 (reader)`.
     public var description: String {
-        (name.isEmpty ? "a client without a name" : name.printable) + (kind == .shared ? " (reader)" : "")
+        (name.isEmpty ? "an unnamed client" : name.printable) + (kind == .shared ? " (reader)" : "")
     }
 }
 
 extension LockStatus: CustomStringConvertible {
-    /// One line: `'invoice:42' is held by web-3 pid=4711 (owner 9f86d081884c) for another 7.2 s, on 4 of 5 nodes`.
+    /// One line: `'invoice:42' is held by web-3 (pid 4711), owner 9f86d081884c, for another 7.2 s, on 4 of 5 nodes`.
     public var description: String {
         let of = "\(keys) of \(nodes.count) nodes"
         let time = remaining.map { "for another \(Self.seconds($0))" }
-        let who = state == .held ? holdersInWords : owner?.description ?? ""
+        let who = state == .held ? describeHolders(by: \.description) : owner?.description ?? ""
         return switch state {
         case .held:
-            "'\(resource)' is held by \(who) \(time ?? "for ever: its keys have no expiry"), on \(of)"
-                + (hasWaitingWriter ? "; a request that excludes readers waits, so new ones are refused" : "")
+            "'\(resource)' is held by \(who), \(time ?? "with no expiry"), on \(of)"
+                + (hasWaitingWriter ? "; a writer is waiting, so new readers are refused" : "")
         case .reserved:
             "nobody holds '\(resource)'; it is reserved for \(waiters.first?.description ?? "a client that waits")"
         case .free: "'\(resource)' is free"
@@ -266,8 +271,8 @@ extension LockStatus: CustomStringConvertible {
         }
     }
 
-    private var holdersInWords: String {
-        let names = holders.listed(of: holderCount, \.description)
+    package func describeHolders(by name: (Owner) -> String) -> String {
+        let names = holders.listed(of: holderCount, name)
         return switch kind {
         case .shared: (holderCount == 1 ? "a reader: " : "\(holderCount) readers: ") + names
         case .semaphore: "\(holders.count) of \(permits ?? 0) permits: \(names)"

@@ -3,15 +3,6 @@ internal import RedlockCore
 internal import RedlockJobs
 
 extension Redlock {
-    /// The names of the records that can be found without a search: that of the job, and that of its latest run.
-    package func recordNames(of job: Resource) async throws(RedlockError) -> [[UInt8]] {
-        let record = try await jobRecord(of: job)
-        guard record.version > 0 else { return [] }
-        return [RecordKey.job(job.bytes), record.latest.map { RecordKey.run($0.run.name, of: job.bytes) }].compactMap {
-            $0
-        }
-    }
-
     /// Copies a record of a job to the nodes that lack it. Returns whether a quorum of each list has it now. With one
     /// list, every node must have it, because it is not known which one is new.
     package func carryOver(record name: [UInt8], of job: [UInt8]) async -> Bool {

@@ -13,7 +13,7 @@ extension Redlock {
     ///
     /// ```swift
     /// print(try await redlock.status(of: "invoice:42"))
-    /// // 'invoice:42' is held by web-3 pid=4711 … (owner 9f86d081884c) for another 7.2 s, on 5 of 5 nodes
+    /// // 'invoice:42' is held by web-3 (pid 4711), owner 9f86d081884c, for another 7.2 s, on 5 of 5 nodes
     /// ```
     ///
     /// - Throws: `RedlockError` with the code `invalidArgument` if the name is empty or too long.
@@ -25,13 +25,16 @@ extension Redlock {
     ///
     /// - Parameter resources: At most 1,000.
     /// - Throws: `RedlockError` with the code `invalidArgument` if there are more, or if a name is empty or too long.
-    package func statuses(of resources: [Resource]) async throws(RedlockError) -> [LockStatus] {
+    package func statuses(of resources: [Resource], endingAtQuorum: Bool = false) async throws(RedlockError)
+        -> [LockStatus]
+    {
         guard resources.count <= Self.resourcesPerStatus else {
             throw RedlockError(
                 .invalidArgument,
                 "\(resources.count) resources are too many; ask for at most \(Self.resourcesPerStatus)")
         }
-        return zip(resources, await look(at: try resources.map(configuration.key))).map { resource, reports in
+        return zip(resources, await look(at: try resources.map(configuration.key), endingAtQuorum: endingAtQuorum)).map
+        { resource, reports in
             LockStatus(of: resource, reports, nodes: nodes, lists: lists) { vote($0, of: $1) }
         }
     }
@@ -46,9 +49,8 @@ extension Redlock {
     /// Takes a lock away from a holder that does not release it. For operators, when nobody can stop the holder.
     ///
     /// It deletes the key on each node where it still holds this owner ID, so it never ends the lease of a successor.
-    /// Clients that wait are woken. **The holder learns of it with its next extension**, up to 5 s
-    /// later, and may work until then beside the next holder. A holder that had to wait for the lock learns of it at
-    /// once.
+    /// Clients that wait are woken. **The holder learns of it at its next renewal**, up to 5 s later, and may work beside the next
+    /// holder until then. Without automatic renewal, it learns of it only when it extends or releases the lease.
     ///
     /// It also removes one reader or one holder of a permit, and ends a minimum hold.
     ///

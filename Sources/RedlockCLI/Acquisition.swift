@@ -22,7 +22,11 @@ final class Acquisition {
     /// Returns the exit code.
     func run(_ resource: Resource, ttl: Duration, wait: Duration) async throws -> Int32 {
         guard !ProcessStart.lacksOutput else { return fail("standard output is closed") }
-        return try await untilSignal { try await self.acquire(resource, ttl: ttl, wait: wait) }
+        do {
+            return try await untilSignal { try await self.acquire(resource, ttl: ttl, wait: wait) }
+        } catch {
+            throw await redlock.namingHolder(in: error)
+        }
     }
 
     /// Runs work that waits for a lock. A signal cancels it, and ends the program once no key is left.
@@ -45,7 +49,7 @@ final class Acquisition {
     }
 
     private func acquire(_ resource: Resource, ttl: Duration, wait: Duration) async throws -> Int32 {
-        log.beginWait(for: resource, heldByParent: nil)
+        log.beginWait(for: resource, on: redlock, heldByParent: nil)
         let lease = try await redlock.acquire(resource, ttl: ttl, waitingUpTo: wait, autoRenew: false)
         if let problem = await write(lease) {
             await lease.release()

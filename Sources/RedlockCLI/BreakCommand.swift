@@ -6,7 +6,7 @@ import RedlockPlatform
 /// `redlock break`: takes a lock away from a holder that does not release it.
 enum BreakCommand {
     static let subcommand = Subcommand(
-        "break", operands: "RESOURCE...", summary: "takes a lock away from its holder, who may still work",
+        "break", operands: "RESOURCE...", summary: "deletes a lock, although its holder may still be running",
         options: ReadOnlyClient.options + [
             .init("owner", .text("ID"), "the owner ID that `redlock status` prints; required").also("token"),
             .init("if-holder", .text("TEXT"), "only if the name of the holder contains TEXT"),
@@ -14,7 +14,7 @@ enum BreakCommand {
         ],
         notes: """
             Stop the holder instead if you can: it learns of this only with its next
-            extension, and works until then beside the next holder. Only the lease with
+            renewal, and works until then beside the next holder. Only the lease with
             this owner ID ends, never that of a successor. It also removes a reader or a
             permit, and ends a minimum hold.
             exit: 0 done, 1 no key has this owner ID, 64 wrong arguments, 69 not enough

@@ -12,9 +12,9 @@ enum CarryOverCommand {
         options: ReadOnlyClient.options + [ClientOptions.quarantine],
         notes: """
             Give both lists of nodes: REDLOCK_NODES='old,old,old | new,new,new'.
+            It copies to every node that lacks them, old ones too.
             With one list, it fills a server that was replaced by an empty one.
-            It searches the nodes by SCAN; RESOURCE limits it. It can be run again.
-            From SQL or etcd, it copies only the latest run and success of each RESOURCE.
+            It searches all keys; RESOURCE limits that. It can be run again.
             exit: 0 the new list has everything, 64 wrong arguments, 69 incomplete
             """,
         run: { try await run($0) })
@@ -34,20 +34,6 @@ enum CarryOverCommand {
             let old = readOnlyClient.nodes.lists.first ?? NodeSet(first: readOnlyClient.nodes.addresses.count)
             let named = arguments.operands
             for name in named { _ = try readOnlyClient.redlock.configuration.key(of: Resource(bytes: name)) }
-            let canSearch = readOnlyClient.findsAll(
-                on: old.filter { readOnlyClient.nodes.addresses[$0].store == .redis }, of: [old])
-            guard canSearch || !named.isEmpty else {
-                return fail("only Redis nodes can be searched; name the resources")
-            }
-            guard canSearch else {
-                Console.complain(
-                    "redlock admin carry-over: these nodes cannot be searched, so of each job only the latest run and the last success are copied"
-                )
-                var names = named
-                for name in named { names += try await readOnlyClient.redlock.recordNames(of: Resource(bytes: name)) }
-                return try await copy(names, readOnlyClient.redlock, recovery)
-            }
-
             let found = try await readOnlyClient.search(
                 named.count == 1 ? named[0] : [], limit: limit, within: searchTime, findsOnlyLocks: false)
             for line in found.failures { Console.complain("redlock admin carry-over: \(line)") }

@@ -47,7 +47,7 @@ struct EventLog: Sendable {
         if event.kind == .retry { reportRetry(event) }
         if event.kind == .acquired || event.kind == .refused { wait.withLock { $0.number += 1 } }
         if let text = wait.withLock({ $0.notice.line(after: event, at: .now) }), let resource = event.resource {
-            waiting(for: resource, text)
+            waiting(for: resource, reason: text)
         }
         switch format {
         case .quiet:
@@ -80,8 +80,9 @@ struct EventLog: Sendable {
     private func logWarning(_ event: Redlock.Event) {
         switch event.kind {
         case .atRisk:
-            Console.complain("redlock: the lock is at risk: \(event.reason)\(event.failures)")
-        case .recovered: Console.complain("redlock: the lock is at risk no longer")
+            Console.complain(
+                "redlock: lock '\(event.resource ?? "")' is at risk: \(event.reason)\(event.votes.failuresText)")
+        case .recovered: Console.complain("redlock: lock '\(event.resource ?? "")' is no longer at risk")
         case .sameServer, .nodeEvicts, .nodeUnverified:
             // The set-up has a mistake, and is less safe than it seems.
             if let node = event.node { Console.complain("redlock: \(node): \(Self.words(event.reason))") }
@@ -104,7 +105,7 @@ struct EventLog: Sendable {
     static func words(_ text: String) -> String {
         let settings = [
             "Configuration.maximumHold": "--max-hold", "JobPolicy.attempts": "--attempts",
-            "Configuration.watchesClocks": "see `redlock doctor`", "Configuration.quarantine": "--quarantine",
+            "Configuration.keyPrefix": "--key-prefix",
         ]
         return settings.reduce(text) { text, setting in
             guard let range = text.firstRange(of: setting.key) else { return text }
@@ -141,7 +142,7 @@ extension EventLog {
     ///
     /// - Parameter parent: The outer `redlock run` that says that it holds the lock.
     @MainThread
-    func beginWait(for resource: Resource, heldByParent parent: HeldLocks.Holder?) {
+    func beginWait(for resource: Resource, on redlock: Redlock, heldByParent parent: HeldLocks.Holder?) {
         wait.withLock { $0.parent = parent }
         guard parent == nil else { return }
         let number = wait.withLock { $0.number }
@@ -150,12 +151,15 @@ extension EventLog {
             let text = wait.withLock {
                 $0.number == number ? $0.notice.reminder(isWatched: Console.errorsAreWatched, at: .now) : nil
             }
-            if let text { waiting(for: resource, text) }
+            guard let text else { return }
+            let holder = wait.withLock { $0.notice.isBehindHolder } ? await redlock.holder(of: resource) : nil
+            guard wait.withLock({ $0.number == number }) else { return }
+            waiting(for: holder?.resource ?? resource, reason: holder.map { "it is held by \($0.name)" } ?? text)
         }
     }
 
-    private func waiting(for resource: Resource, _ text: String) {
-        warning("waiting for '\(resource)': \(Self.words(text))", "waiting")
+    private func waiting(for resource: Resource, reason: String) {
+        warning("waiting for '\(resource)': \(Self.words(reason))", "waiting")
     }
 
     /// - Parameter mayLeave: Whether to name the option with which the program would not wait.
@@ -173,10 +177,9 @@ extension EventLog {
     /// What to do about an error.
     func hint(for code: RedlockError.Code) -> String {
         switch code {
-        case .heldByAnother: "`--wait TIME` waits longer; `-v` shows each attempt"
-        case .unavailable: "`redlock doctor` reports problems of the nodes, and what to change"
+        case .heldByAnother: "`--wait TIME` waits longer; `redlock status NAME` shows the details"
+        case .unavailable, .accessDenied: "`redlock doctor` reports problems of the nodes, and what to change"
         case .expired: "the nodes answer too slowly for this lock: use a longer --ttl and --quarantine, or closer nodes"
-        case .invalidArgument: "`redlock help run` has the details"
         default: ""
         }
     }
@@ -251,14 +254,6 @@ extension EventLog {
         var object = JSONObject(event: "linesDropped")
         object.add("count", count)
         return object.text
-    }
-}
-
-extension Redlock.Event {
-    /// The votes other than grants, in brackets; empty if there are none.
-    var failures: String {
-        let failures = votes.filter { $0.kind != .granted }.map(\.description).joined(separator: "; ")
-        return failures.isEmpty ? "" : " [\(failures)]"
     }
 }
 

@@ -111,7 +111,7 @@ extension NumberRemoval {
 
 extension NumberRemoval.Report {
     fileprivate func summary(isDry: Bool) -> String {
-        var text = "\(numbers) numbers, \(deleted) \(isDry ? "would be deleted" : "deleted")"
+        var text = "\(numbers) counters, \(deleted) \(isDry ? "would be deleted" : "deleted")"
         if lowWaterMark > 0 { text += ", low-water mark \(lowWaterMark)" }
         if implausible > 0 { text += ", \(implausible) above 2^52 (redlock doctor --resource NAME finds bad ones)" }
         if others > 0 { text += ", \(others) keys kept because they hold no number" }

@@ -8,7 +8,7 @@ struct HeldLocks: Sendable {
         let process: pid_t
 
         var hint: String {
-            "this command runs under it: the `redlock run` that started it, process \(process), holds it until this has ended"
+            "deadlock: the outer `redlock run`, process \(process), holds this lock until this command ends"
         }
     }
 

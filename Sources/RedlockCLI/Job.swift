@@ -48,6 +48,8 @@ final class Job {
         let interruption: Int32?
         /// Whether INT or QUIT ended the command: it died of the signal, or ended right after it.
         let wasEndedByUser: Bool
+        /// Whether it ended after a loss, while the nodes still kept other clients out.
+        var stoppedInTime = false
     }
 
     /// The attempt to end the command because the lock is lost.
@@ -281,7 +283,7 @@ extension Job {
             guard ending?.notPermitted == .nobody else { return }
             ending?.notPermitted = .command
             log.warning(
-                "\(loss); the command (process \(child.id)) runs on WITHOUT the lock: it runs as another user, and this one "
+                "\(loss); the command (process \(child.id)) runs on WITHOUT the lock: it runs as another user, and redlock "
                     + "may not signal it",
                 "commandCannotBeEnded")
         } catch {}
@@ -324,7 +326,7 @@ extension Job {
         } catch .notPermitted where ending != nil && ending?.notPermitted != .restOfGroup {
             ending?.notPermitted = .restOfGroup
             log.warning(
-                "descendants of the command run on WITHOUT the lock: they run as another user, and this one "
+                "descendants of the command run on WITHOUT the lock: they run as another user, and redlock "
                     + "may not signal them",
                 "commandCannotBeEnded")
         } catch {}
@@ -375,7 +377,7 @@ extension Job {
             } catch .notPermitted where signal.number != SIGWINCH {
                 log.warning(
                     "signal \(signal.number) was not passed on: the command (process \(child.id)) runs as another user, and "
-                        + "this one may not signal it",
+                        + "redlock may not signal it",
                     "signalNotForwarded")
             } catch {}
             return true

@@ -71,7 +71,7 @@ extension RunCommand {
             case .notStarted(let error as RedlockError) where error.code == .accessDenied: return outcome
             case .notStarted(let error):
                 guard hasRun else { return outcome }
-                log.warning("\(error); it is tried again", "startsAgain")
+                log.warning("\(error); retrying", "startsAgain")
             case .done(let end):
                 log.warning(
                     "the command has ended with exit code \(end.exitCode); it starts again under the lock",

@@ -30,7 +30,7 @@ extension LockStatus {
         let rows = nodes.map { node -> [String] in
             if let failure = node.failure {
                 return [node.node, "-", "-", "-", "-"] + (hasRevisions ? ["-"] : []) + [
-                    failure.kind.rawValue + (failure.detail.isEmpty ? "" : ": \(failure.detail)")
+                    failure.text
                 ]
             }
             return [
@@ -98,7 +98,7 @@ extension [LockStatus.Owner] {
     /// The first digits of the owner IDs, and the names.
     fileprivate var cells: [String] {
         guard let first else { return ["-", "-"] }
-        guard !first.isForeign else { return ["-", "another client: \(first.id.printable)"] }
+        guard !first.isForeign else { return ["-", "another program: \(first.id.printable)"] }
         return [
             listed { String($0.id.prefix(LockStatus.Owner.shownDigits)) },
             listed { $0.name.isEmpty ? "-" : $0.name.printable },

@@ -34,7 +34,7 @@ final class RecordEditor {
         }
         do {
             guard case .connected(let handshake) = try Self.next(of: link) else {
-                throw Failure(description: "it answered what was not asked")
+                throw Failure(description: "it sent an unexpected reply")
             }
             switch handshake.primary {
             case .failure(let error): throw Failure(description: error.text)

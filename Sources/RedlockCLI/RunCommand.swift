@@ -65,13 +65,13 @@ enum RunCommand {
         _ job: Job, _ options: RunOptions, _ redlock: Redlock, _ log: EventLog
     ) async -> Outcome {
         log.beginWait(
-            for: options.resource, heldByParent: HeldLocks.inherited.holder(of: options.keys, on: redlock.databases))
+            for: options.resource, on: redlock,
+            heldByParent: HeldLocks.inherited.holder(of: options.keys, on: redlock.databases))
         do {
             if let once = options.once {
                 return try await runOnce(job, once: once, options: options, redlock: redlock, log: log)
             }
             var wait = redlock.wait(upTo: options.wait)
-            wait.endsIfDenied = options.isForever
             while true {
                 let lease = try await redlock.acquire(
                     options.resource, options.kind, ttl: options.ttl, &wait, renewal: .scoped)
@@ -79,7 +79,7 @@ enum RunCommand {
                 try await redlock.giveUp(lease, &wait)
             }
         } catch {
-            return .notStarted(error)
+            return .notStarted(await redlock.namingHolder(in: error))
         }
     }
 
@@ -119,7 +119,9 @@ enum RunCommand {
         let names = options.resource.all.map(\.bytes).joined(separator: [UInt8(ascii: "\n")])
         environment.append([UInt8]("\(resourceVariable)=".utf8) + names)
         environment.append(HeldLocks.inherited.adding(options.keys, on: redlock.databases).variable)
-        return try await job.run(environment: environment, validity: { lease.isValid ? lease.remaining : .zero })
+        var outcome = try await job.run(environment: environment, validity: { lease.isValid ? lease.remaining : .zero })
+        outcome.stoppedInTime = lease.loss != nil && lease.wasExclusive(until: .now)
+        return outcome
     }
 
     /// Releases the lease after the command has run.
@@ -139,7 +141,7 @@ enum RunCommand {
         }
         if lease.isMinimumHoldLost {
             log.warning(
-                "no quorum of nodes is known to keep the lock for --at-least: another process may get it earlier",
+                "too few nodes confirmed the hold for --at-least: another process may get it earlier",
                 RedlockError.Code.notRemembered.rawValue)
         }
         guard outcome.ending != nil else { return .done(outcome) }
@@ -148,7 +150,7 @@ enum RunCommand {
 
     /// Why a command was ended although the client had not noted a loss yet.
     static func lossWhileStopped(of resource: Resource) -> RedlockError {
-        RedlockError(.lost, "the lock ran out, or nearly, while the command was stopped", resource: resource)
+        RedlockError(.lost, "the lease expired, or nearly did, while the command was suspended", resource: resource)
     }
 
     /// Prints a line if the nodes take long to keep what the release leaves, and ends the program if it is asked to end.
@@ -163,11 +165,11 @@ enum RunCommand {
                 if job.isAskedToEnd { break }
                 guard look == 0 else { continue }
                 log.warning(
-                    "the command has ended; waiting up to \(limit.argument) for a quorum of nodes to note that",
+                    "the command has ended; waiting up to \(limit.argument) for the nodes to record that",
                     "waiting")
             }
             log.failure(
-                "the command has ended, but no quorum of nodes has noted that: another process may run it again",
+                "the command has ended, but too few nodes have recorded that: another process may run it again",
                 code: RedlockError.Code.notRemembered.rawValue)
             Ending.end(exitCode)
         }
@@ -222,8 +224,11 @@ extension RunCommand {
     }
 
     private static func hint(for outcome: Job.Outcome) -> String {
-        let after = "what it did beyond the end of validity may have run beside another holder"
-        guard let ending = outcome.ending else { return "the command had ended by itself by then; \(after)" }
+        guard !outcome.stoppedInTime || outcome.ending?.notPermitted == .restOfGroup else {
+            return "the command ended before the lock expired; its work may be unfinished"
+        }
+        let after = "it may have run beside another holder"
+        guard let ending = outcome.ending else { return "the command had ended by itself; \(after)" }
         switch ending.notPermitted {
         case .nobody:
             return "the command was ended; \(after)"

@@ -89,7 +89,7 @@ struct RunOptions: Sendable {
         (resource, command) = try Self.resourceAndCommand(arguments.operands)
         for other in ["shared", "permits", "at-least"] + OnceOptions.names
         where resource.all.count > 1 && arguments.has(other) {
-            throw UsageError("--\(other) does not go with several resources: together they have only a plain lock")
+            throw UsageError("--\(other) cannot be combined with several resources; name one")
         }
         once = try OnceOptions(arguments)
         job = Job.Settings(
@@ -110,12 +110,12 @@ struct RunOptions: Sendable {
         let isOnce = OnceOptions.names.contains(where: arguments.has)
         if isOnce, arguments.has("at-least") {
             throw UsageError(
-                "--at-least does not go with a job that runs once: the nodes remember that, for --once-for")
+                "--at-least cannot be combined with a job that runs once: the nodes remember that, for --once-for")
         }
         for mode in ["shared", "permits"] where arguments.has(mode) {
             for other in ["exclusive", "shared", "permits", "at-least", "fencing"] + OnceOptions.names
             where other != mode && arguments.has(other) {
-                throw UsageError("--\(other) does not go with --\(mode): it is for a lock with one holder")
+                throw UsageError("--\(other) cannot be combined with --\(mode): it is for a lock with one holder")
             }
         }
         guard arguments.has("forever") else {
@@ -123,7 +123,7 @@ struct RunOptions: Sendable {
         }
         for other in ["wait", "nonblock", "release-at-exit", "at-least"] + OnceOptions.names where arguments.has(other)
         {
-            throw UsageError("--\(other) does not go with --forever, which waits for the lock again and again")
+            throw UsageError("--\(other) cannot be combined with --forever, which always waits for the lock")
         }
     }
 

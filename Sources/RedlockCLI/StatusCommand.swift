@@ -9,7 +9,7 @@ enum StatusCommand {
     static let subcommand = Subcommand(
         "status", operands: "[RESOURCE...]", summary: "reports who holds locks, and how the runs of jobs went",
         options: ReadOnlyClient.options + [
-            .init("prefix", .bytes("TEXT"), "all locks whose names begin with TEXT, by SCAN"),
+            .init("prefix", .bytes("TEXT"), "all locks whose names begin with TEXT"),
             .init("max-age", .text("TIME"), "exit with 0 if the job has succeeded within TIME, else 1"),
             .init("watch", "repeat, and print changes"),
             .init("interval", .text("TIME"), "time between two reports with --watch (1s)"),
@@ -49,7 +49,7 @@ enum StatusCommand {
         guard prefix == nil || named.isEmpty else { throw UsageError("give either resources or --prefix") }
         let maximumAge = try arguments.time("max-age")
         guard maximumAge == nil || prefix == nil && !arguments.has("watch") else {
-            throw UsageError("--max-age needs the names of jobs, and does not go with --prefix or --watch")
+            throw UsageError("--max-age needs the names of jobs, and cannot be combined with --prefix or --watch")
         }
         return try await ReadOnlyClient.using(arguments) { readOnlyClient in
             func look() async throws -> View {
@@ -78,7 +78,7 @@ enum StatusCommand {
 
         var text: String {
             guard !statuses.isEmpty else {
-                return isCertain ? "no key has this prefix" : "it is not known which locks have this prefix"
+                return isCertain ? "no lock with this prefix is held" : "it is not known which locks have this prefix"
             }
             return (statuses.compactMap(runs) + [statuses.text]).joined(separator: "\n\n")
         }
@@ -105,13 +105,13 @@ enum StatusCommand {
         let statuses = try await readOnlyClient.redlock.statuses(of: found.names.map { Resource(bytes: $0) })
         // A lock may have ended since it was found.
         var view = View(
-            statuses: statuses.filter { $0.state != .free && !$0.isFencingNumber },
+            statuses: statuses.filter { $0.state != .free },
             remarks: found.failures,
             isCertain: readOnlyClient.findsAll(on: found.searched))
         if !view.isCertain { view.remarks.append("too few nodes could be searched, so locks may be missing") }
         if found.isCut {
             view.isCertain = view.isCertain && view.statuses.contains { $0.state == .held }
-            view.remarks.append("the list is cut: more than \(limit) keys have this prefix; give a longer one")
+            view.remarks.append("the list is truncated: more than \(limit) keys have this prefix; give a longer one")
         }
         return view
     }
@@ -150,14 +150,21 @@ enum StatusCommand {
                 (try? readOnlyClient.redlock.configuration.key(of: $0)) != nil
             }
             var held: [LockStatus] = []
+            var unreadable: [LockStatus] = []
             for start in stride(from: 0, to: names.count, by: Redlock.resourcesPerStatus) {
-                held += try await readOnlyClient.redlock.statuses(
-                    of: Array(names[start...].prefix(Redlock.resourcesPerStatus))
-                )
-                .filter { $0.state == .held && $0.owner?.isForeign == false }
+                let page = Array(names[start...].prefix(Redlock.resourcesPerStatus))
+                let statuses = try await readOnlyClient.redlock.statuses(of: page)
+                held += statuses.filter { $0.state == .held && $0.owner?.isForeign == false }
+                unreadable += statuses.filter(\.isUnreadable).prefix(1)
             }
             for status in held { Console.say(arguments.has("json") ? status.json.text : status.description) }
             for failure in found.failures { Console.complain("redlock list: \(failure)") }
+            if let status = unreadable.first {
+                let reason = status.nodes.compactMap(\.failure).failuresText
+                Console.complain(
+                    "redlock list: locks may be missing: cannot read '\(status.resource)'\(reason); give a prefix")
+                return ExitCode.unavailable
+            }
             guard found.isCut || !readOnlyClient.findsAll(on: found.searched) else { return 0 }
             Console.complain(
                 "redlock list: locks may be missing" + (found.isCut ? ": there are too many keys; give a prefix" : ""))
@@ -213,10 +220,9 @@ extension LockStatus {
         }
     }
 
-    /// Whether the key is a fencing token under the name that earlier versions gave it.
-    fileprivate var isFencingNumber: Bool {
-        resource.description.hasSuffix(Command.counterSuffix)
-            && owner.map { $0.isForeign && Int64($0.id) != nil } == true
+    /// A value that is too long to be read is no lock.
+    fileprivate var isUnreadable: Bool {
+        state == .unclear && !nodes.contains { $0.failure?.detail.hasSuffix(NodeError.tooLong.text) == true }
     }
 
     /// What `--watch` compares: everything but the time.

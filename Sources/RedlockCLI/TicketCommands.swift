@@ -12,7 +12,7 @@ enum TicketCommands {
             Option("ttl", .text("TIME"), "how long the lock lasts (1h)").orVariable("REDLOCK_TTL"),
         ] + options(["wait", "nonblock", "conflict-exit-code"]),
         notes: """
-            Nobody extends the lock. If the script dies, it lasts for the rest of its ttl;
+            Nothing renews the lock. If the script dies, it lasts for the rest of its ttl;
             if a step takes longer than the ttl, another client gets it. Prefer `run`.
             exit: as `redlock run`; 74 if the ticket cannot be written. example:
               ticket=$(redlock acquire deploy) && ./deploy &&
@@ -25,8 +25,8 @@ enum TicketCommands {
         options: options([]),
         notes: """
             \(ticketNote)
-            exit: 0 done, 64 wrong arguments, 69 too few nodes answer, 76 the lock was
-              over: another client may have had it
+            exit: 0 done, 64 wrong arguments, 69 too few nodes answer, 76 the lock had
+              expired: another client may have had it
             """,
         run: { try await extend($0) })
 
@@ -34,8 +34,8 @@ enum TicketCommands {
         "release", operands: "TICKET", summary: "releases a lock by its ticket", options: options([]),
         notes: """
             \(ticketNote)
-            exit: 0 released, 64 wrong arguments, 69 too few nodes answer, 76 the lock was
-              over: another client may have had it
+            exit: 0 released, 64 wrong arguments, 69 too few nodes answer, 76 the lock had
+              expired: another client may have had it
             """,
         run: { try await release($0) })
 
@@ -81,7 +81,7 @@ enum TicketCommands {
             if try await redlock.release(ticket) { return }
             throw RedlockError(
                 .lost,
-                "the lease of this ticket was over already: it has expired, or was released, or the nodes have lost it",
+                "the ticket's lease had already expired, been released, or been lost by the nodes",
                 resource: ticket.resource)
         }
     }
@@ -96,7 +96,9 @@ enum TicketCommands {
         }
         let text = word == [0x2d] ? await line() : String(decoding: word, as: UTF8.self)
         // The message does not repeat it: whoever has a ticket can end the lock.
-        guard let ticket = LeaseTicket(text) else { throw UsageError("this is no ticket of `redlock acquire`") }
+        guard let ticket = LeaseTicket(text) else {
+            throw UsageError("invalid ticket; give the line that `redlock acquire` printed")
+        }
         var configuration = try ClientOptions.configuration(arguments)
         // The nodes have to be connected first, and there is one attempt.
         if !arguments.has("node-timeout") { configuration.nodeTimeout = .seconds(1) }
@@ -133,7 +135,7 @@ enum TicketCommands {
                 hint: error.code == .unavailable && conflict != nil ? log.hint(for: error.code) : "")
             return switch error.code {
             case .heldByAnother: conflict ?? ExitCode.heldByAnother
-            case .unavailable, .expired: ExitCode.unavailable
+            case .unavailable, .expired, .accessDenied: ExitCode.unavailable
             case .lost, .released, .notExtended: ExitCode.lost
             default: ExitCode.system
             }

@@ -55,6 +55,8 @@ struct WaitNotice: Sendable {
         printed == nil && (cause != .holder || isWatched || isEndless) ? text(at: now) : nil
     }
 
+    var isBehindHolder: Bool { cause == .holder }
+
     private var quarantinedVotes: [NodeVote] { refusal?.votes.filter { $0.kind == .quarantined } ?? [] }
 
     private var cause: Cause {
@@ -76,7 +78,6 @@ struct WaitNotice: Sendable {
     private mutating func text(at now: ContinuousClock.Instant) -> String {
         printed = (cause, now)
         guard let refusal else { return "no quorum of nodes has answered" }
-        return (cause == .quarantine ? "earlier holders get time to restore their locks" : refusal.reason)
-            + refusal.failures
+        return refusal.reason + refusal.votes.failuresText
     }
 }

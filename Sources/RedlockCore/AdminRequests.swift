@@ -3,11 +3,16 @@ package struct AdminRequest: Sendable {
     package let commands: [Command]
     /// Whether it is answered as soon as a quorum has carried out all commands, so that a slow minority does not delay it.
     package var endsAtQuorum = false
+    /// The nodes to ask; nil for all.
+    package var nodes: NodeSet?
 
     package static func send(_ commands: [Command]) -> AdminRequest { AdminRequest(commands: commands) }
 
     /// Asks ``Question/key`` about each key.
     package static func look(_ keys: [[UInt8]]) -> AdminRequest { .send(keys.map { Command(asking: .key, key: $0) }) }
+
+    /// A write that changes nothing, because no node has this record. It fails where writes are refused.
+    package static let trialWrite = AdminRequest.send([Command(record: "trial", insteadOf: "trial")])
 
     /// Deletes the key where it holds this owner ID.
     package static func release(key: [UInt8], _ ownerID: OwnerID) -> AdminRequest {
@@ -43,9 +48,10 @@ struct AdminRequests: Sendable {
         open.append((id, adminRequest.endsAtQuorum, Array(repeating: unanswered, count: nodes.all.count)))
         var failures: [(node: Int, failure: Vote.Failure)] = []
         for command in adminRequest.commands {
-            let (asked, failed) = nodes.broadcast(command, to: nodes.all, purpose: .adminRequest(id), &batch)
-            failures +=
-                command.isRelease ? nodes.all.subtracting(asked).map { ($0, .unreachable("not connected")) } : failed
+            let sent = nodes.broadcast(command, to: adminRequest.nodes ?? nodes.all, purpose: .adminRequest(id), &batch)
+            failures += nodes.all.subtracting(sent.asked).map { node in
+                sent.failed.first { $0.node == node } ?? (node, .unreachable("not connected"))
+            }
         }
         for (node, failure) in failures { count(.failed(failure), nil, of: node, id, &batch) }
     }

@@ -244,11 +244,12 @@ extension Engine {
         nodes.quarantine(of: node, for: workload, at: now, policy)
     }
 
-    package func health(at now: Instant) -> Health {
+    /// - Parameter refusing: The nodes that have refused an ``AdminRequest/trialWrite``.
+    package func health(at now: Instant, refusing: NodeSet = NodeSet()) -> Health {
         // Requests sit out a short quarantine, so it is no outage.
         let soon = policy.parameters.quarantines ? now + policy.times.reaction : now
         let granting = nodes.granting(.request, by: soon, at: Context(now: now, policy: policy))
-        let voting = granting.filter(nodes.isResponsive)
+        let voting = granting.filter(nodes.isResponsive).subtracting(refusing)
         let quorum = nodes.grantQuorum(at: soon, policy)
         return Health(
             voting: voting, hasQuorum: quorum.isMet(by: voting),

@@ -148,10 +148,9 @@ package enum Report: Sendable {
 package enum Outage: Hashable, Sendable {
     /// The node does not answer: no address, refused, lost, silent.
     case unreachable
-    /// The node answers, but gives this client no locks. The cause is the database, too many clients, or
-    /// a protocol other than Redis'; or the server is a replica or a Sentinel.
+    /// The node answers, but gives this client no locks. It has too many clients, speaks another protocol, or is a replica.
     case turnedAway
-    /// The node refuses the user or the password.
+    /// The client's settings do not fit the node; see ``Denials``.
     case denied
     /// The node answers that it cannot serve yet.
     case notReady

@@ -105,6 +105,8 @@ package struct Refusal: Hashable, Sendable {
         case shutDown
         /// The resource has another number of permits than the request says.
         case otherPermits(Int)
+        /// A key without an expiry has the lock's name.
+        case permanentKey
     }
 
     /// What is ahead of a request in its own process.
@@ -125,6 +127,8 @@ package struct Refusal: Hashable, Sendable {
     package var waitersAhead = 0
     /// Whether nobody holds the lock, and the nodes keep it for one of these.
     package var isReserved = false
+    /// Whether another program has set the keys.
+    package var isForeign = false
     /// Whether no client was seen to have a quorum.
     package var isSplit = false
     /// The position of the name that another client holds, if the request was for several; nil if it is not known.

@@ -267,8 +267,8 @@ extension StoredKeys {
         if let error = refusal(of: command) { return (.error(error), .nothing) }
         if command.operation == .ask(.clock) { return (.clock(microseconds: reading / 1_000), .nothing) }
         if case .replaceRecord(let text, let expected) = command.operation {
+            if let error = isReplica ? Self.readOnly : memoryError { return (.error(error), .nothing) }
             guard record == expected else { return (.refused(), .nothing) }
-            if let memoryError { return (.error(memoryError), .nothing) }
             record = text
             return (.granted, .nothing)
         }

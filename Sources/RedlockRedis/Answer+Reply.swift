@@ -39,9 +39,11 @@ extension Answer {
         default: return nil
         }
         guard let time = integer(1), let owner = text(2), let ahead = integer(3) else { return nil }
+        let isOurFormat = obstacle == .waiter || owner.hasPrefix("redlock:")
         return .refused(
             obstacle, remaining: time == -1 ? .forever : Nanoseconds(clampingMilliseconds: time),
-            owner: OwnerID(owner.utf8) ?? .anonymous, ahead: min(Int(UInt16(clamping: ahead)), Limits.waiters))
+            owner: OwnerID(owner.utf8) ?? (isOurFormat ? .anonymous : .foreign),
+            ahead: min(Int(UInt16(clamping: ahead)), Limits.waiters))
     }
 
     /// Reads the replies to a question: ``Question/replies`` of them.
@@ -153,7 +155,8 @@ extension NodeError {
                 .other,
                 "it is a proxy that spreads keys over servers; fencing needs the address of the cluster itself, and resources "
                     + "that are locked together need the same `{tag}` (\(text))")
-        default: self.init(.other, text)
+        // Redis appends the digest and the line of the script, which help no operator.
+        default: self.init(.other, text.split(separator: " script: ").prefix(1).joined())
         }
     }
 }

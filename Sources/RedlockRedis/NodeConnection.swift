@@ -162,7 +162,7 @@ extension NodeConnection {
         }
         let words = "\(command): \(address.withoutPasswords(text))"
         if command == "AUTH" || command == "SELECT" {
-            return socket.end(words, command == "AUTH" ? .denied : .turnedAway)
+            return socket.end(words, Reply.error(text).passingError == nil ? .denied : .turnedAway)
         }
         // The name only helps people who read the list of connections. If it is refused, nothing is lost.
         // An error in reply to PING also shows that the node is alive. If it cannot serve locks, its votes will
@@ -220,7 +220,7 @@ extension NodeConnection {
         guard address.tls == nil, case .tcp = address.endpoint else {
             return handler(.closed(reason: reason, kind: kind))
         }
-        let hint = "; if it expects TLS, write rediss://; if it is twemproxy, that proxy cannot carry the lock"
+        let hint = "; if it expects TLS, write rediss://; if it is twemproxy, name a server behind it"
         handler(.closed(reason: reason + hint, kind: kind))
     }
 }

@@ -55,7 +55,7 @@ package enum NodeFactsReader {
             if case .null = replies[recordReply] { facts.clock = wall }
         }
         readIdentity(info, into: &facts)
-        if let policy = info["maxmemory_policy"], policy != "noeviction", info["maxmemory"] ?? "0" != "0" {
+        if let policy = info["maxmemory_policy"], policy != "noeviction", info["maxmemory"] != "0" {
             facts.evictionPolicy = InfoText.printable(policy)
         }
         return .server(facts)

@@ -271,7 +271,8 @@ extension RedisSocket {
     }
 
     private func end(_ failure: TLSFailure) {
-        if failure.kind == .closed { end(failure.description) } else { end("TLS: \(failure)", .turnedAway) }
+        guard failure.kind != .closed else { return end(failure.description) }
+        end("TLS: \(failure)", failure.kind == .other ? .turnedAway : .denied)
     }
 
     /// Ends an attempt to connect that failed with this error number.

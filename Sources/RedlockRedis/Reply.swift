@@ -28,6 +28,12 @@ extension Reply {
         return ["OOM", "BUSY", "LOADING", "MASTERDOWN"].contains(text.prefix { $0 != " " }) ? text : nil
     }
 
+    /// Whether it says that the user or the password is wrong, or lacks a permission.
+    var isDenial: Bool {
+        guard case .error(let text) = self else { return false }
+        return ["NOAUTH", "WRONGPASS", "NOPERM"].contains(text.prefix { $0 != " " })
+    }
+
     /// Whether this reply to INFO, HELLO or a command with a key comes from a member of a cluster.
     package var showsCluster: Bool {
         switch self {

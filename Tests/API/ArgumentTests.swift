@@ -78,8 +78,8 @@ func absentNodes(_ count: Int) -> [String] {
     @Test(
         "Two lists with a mistake are refused",
         arguments: [
-            (["redis://a", "|"], "no node stands behind '|'; it stands between the old list of nodes and the new one"),
-            (["|", "redis://a"], "no node stands before '|'; it stands between the old list of nodes and the new one"),
+            (["redis://a", "|"], "no node is given after '|'; it goes between the old list of nodes and the new one"),
+            (["|", "redis://a"], "no node is given before '|'; it goes between the old list of nodes and the new one"),
             (["|"], "no nodes are given; at least one is needed, five are usual"),
             (
                 ["redis://a", "|", "redis://b", "|", "redis://c"],

@@ -99,7 +99,7 @@ struct ConvenienceTests {
             _ = try? await lease.extend()
             await lease.release()
         }
-        let expected = ["refused heldByAnother", "notExtended notExtended", "refused unavailable", "lost lost"]
+        let expected = ["refused heldByAnother", "renewalFailed notExtended", "refused unavailable", "lost lost"]
         #expect(Set(events.withLock { $0 }).isSuperset(of: expected))
     }
 

@@ -98,6 +98,18 @@ struct ServiceTests {
         }
     }
 
+    @Test("a denial of settings that have worked ends a wait only after 30 s", arguments: [25, 35])
+    func deniedLater(seconds: Int) async throws {
+        try await redlock.withLock("r") { _ in }
+        for node in nodes { node.refuse(with: "NOPERM this user has no permissions") }
+        let time = Task { while !Task.isCancelled { await clock.advance(by: .milliseconds(200)) } }
+        defer { time.cancel() }
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("r", waitingUpTo: .seconds(seconds))
+        }
+        #expect(error?.code == (seconds < 30 ? .unavailable : .accessDenied))
+    }
+
     @Test("a call that would wait for ever ends if the nodes refuse its user")
     func denied() async throws {
         for node in nodes { node.refuse(with: "NOPERM this user has no permissions") }

@@ -45,7 +45,7 @@ struct SeveralTests {
                 try await redlock.acquire(["a", "b", "c"], ttl: .seconds(10), autoRenew: false)
             }
             #expect(error?.code == .heldByAnother)
-            #expect(error?.message.hasSuffix("holds 'b'") == true, "\(String(describing: error))")
+            #expect(error?.message.contains("'b'") == true, "\(String(describing: error))")
             #expect(!nodes.hasKey("a") && !nodes.hasKey("c"))
         }
         await lease.release()
@@ -150,14 +150,14 @@ struct SeveralTests {
         }
         #expect(
             await message { _ = try await redlock.acquire(Resource(all: names), ttl: .seconds(10), autoRenew: false) }
-                == "33 resources are to be locked together; it must be 1 to 32")
+                == "33 resources are given; one lock takes 1 to 32")
         #expect(
             await message { _ = try await redlock.acquire([String](), ttl: .seconds(10), autoRenew: false) }
-                == "0 resources are to be locked together; it must be 1 to 32")
+                == "0 resources are given; one lock takes 1 to 32")
         #expect(
             await message { _ = try await redlock.acquire(["a", "b", "a"], ttl: .seconds(10), autoRenew: false) }
                 == "'a' is named twice; name each resource once")
-        let plainOnly = "several resources have only a plain lock together"
+        let plainOnly = "several resources"
         #expect(
             await message {
                 try await redlock.withLock(["a", "b"], .shared, ttl: .seconds(10)) { _ in }

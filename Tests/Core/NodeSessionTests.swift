@@ -72,7 +72,7 @@ import Testing
             let reasons = script.reports.compactMap {
                 if case .disconnected(_, let reason, _) = $0 { reason } else { nil }
             }
-            let late = "not connected within the connect timeout"
+            let late = "connection timed out"
             #expect(reasons == ["PING: ERR no; \(late)", late])
         }
     }
@@ -195,7 +195,7 @@ import Testing
                 Issue.record("no report")
                 return
             }
-            #expect(reason == "it answered what was not asked")
+            #expect(reason == "it sent an unexpected reply")
         }
     }
 
@@ -630,7 +630,7 @@ import Testing
                 Issue.record("no report")
                 return
             }
-            #expect(reason == "silent for longer than the silence timeout")
+            #expect(reason == "it stopped answering")
         }
     }
 

@@ -268,9 +268,9 @@ import Testing
         }
     }
 
-    @Test("If the keys have no expiry, a waiter tries again after each fallback delay")
-    func keyWithoutExpiry() {
-        waiting(nodes: 1, remaining: -1) {
+    @Test("If the keys last for long, a waiter tries again after each fallback delay")
+    func longKeys() {
+        waiting(nodes: 1, remaining: 86_400_000) {
             $0.retryDelay = .seconds(2)
             $0.retryJitter = .zero
             $0.fallbackDelay = .seconds(10)
@@ -279,7 +279,7 @@ import Testing
             for _ in 0..<2_000 {
                 script.advance(by: .milliseconds(50))
                 while let command = script.unanswered(0).first {
-                    if command.isRelease { script.reply(0, .missing) } else { script.refuse(0, for: -1) }
+                    if command.isRelease { script.reply(0, .missing) } else { script.refuse(0, for: 86_400_000) }
                 }
             }
             // The attempts are 10 to 15 seconds apart, except the first ones.

@@ -128,7 +128,7 @@ struct AccessTests {
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.acquire("other:r", ttl: .seconds(30), waitingUpTo: .zero)
         }
-        #expect(error?.code == .unavailable)
+        #expect(error?.code == .accessDenied)
         #expect(error?.votes.first?.detail.contains("NOPERM") == true, "\(error?.description ?? "")")
         #expect(!cluster.hasKey("other:r"))
         await redlock.shutdown()

@@ -53,7 +53,7 @@ struct ClusterTests {
             $R break $LOOK -y --owner ${ticket:9:8} held1; $R status $LOOK held1 || test $? = 1
             $R admin forget-counters --older-than 1h
             $R doctor --timeout 60s --resource held3 || test $? = 1
-            """, saying: "held3", "3 numbers, 0 deleted", "a cluster of 3 shards", "keys begin with {redlock")
+            """, saying: "held3", "3 counters, 0 deleted", "a cluster of 3 shards", "keys begin with {redlock")
     }
 
     @Test("A release wakes a waiter, whose fencing token is higher")
@@ -80,7 +80,7 @@ struct ClusterTests {
         let cluster = try await LocalShards.start(shards: 2)
         cluster.servers.onAll("ACL", "SETUSER", "blind", "on", ">secret", "~*", "&*", "+@all", "-info")
         for (prefix, key) in [("", "{redlock}r"), ("app:", "{redlock}app:r"), ("{app}:", "{app}:r")] {
-            try cluster.owner(of: key).command("SET", key, "foreign")
+            try cluster.owner(of: key).command("SET", key, "foreign", "EX", "3600")
             for node in cluster.servers.nodes {
                 try await cluster.expect(
                     "$RUN --node redis://blind:secret@127.0.0.1:\(node.port) --key-prefix '\(prefix)' -n r -- true",

@@ -67,7 +67,7 @@ struct CommandEndingTests {
         let warning = await program.readLine()
         #expect(
             warning?.contains("runs on WITHOUT the lock: it runs as another user") == true, "\(warning ?? "nothing")")
-        #expect(warning?.contains("lost 'r'") == true)
+        #expect(warning?.contains("lost lock 'r'") == true)
         let outcome = await program.finish()
         #expect(outcome.status == .exited(76))
         #expect(outcome.lines.last?.contains("it ended by itself") == true, "\(outcome.lines)")
@@ -335,7 +335,7 @@ struct CommandEndingTests {
         let command = words(cluster, ["--wait", "6s", "r", "--", "true"]).map(Self.quoted).joined(separator: " ")
         let terminal = try Terminal(running: "\(command); echo code $?")
         let text = await terminal.read { _ in false }
-        #expect(text.components(of: "waiting for 'r': another client holds the lock") == 2, "\(text)")
+        #expect(text.components(of: "waiting for 'r'") == 2, "\(text)")
         #expect(text.contains("code 75"), "\(text)")
     }
 
@@ -345,7 +345,7 @@ struct CommandEndingTests {
         takeAway("r", cluster)
         let outcome = try await Programs.run(words(cluster, ["--wait", "4s", "r", "--", "true"]))
         #expect(outcome.lines.count == 2, "\(outcome.lines)")
-        #expect(outcome.lines.first?.hasPrefix("redlock: heldByAnother") == true)
+        #expect(outcome.lines.first?.hasPrefix("redlock: lock 'r'") == true)
     }
 
     private static func quoted(_ word: String) -> String {
@@ -362,7 +362,7 @@ struct CommandEndingTests {
         for middle in [[], between] {
             let outcome = try await Programs.run(words(cluster, ["r", "--"]) + middle + inner)
             #expect(outcome.status == .exited(75))
-            let process = outcome.lines.joined().contains("the `redlock run` that started it, process ")
+            let process = outcome.lines.joined().contains("deadlock")
             #expect(process, "\(outcome.lines)")
         }
         // A lock with another key prefix or in another database is not its own.

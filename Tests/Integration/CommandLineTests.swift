@@ -69,7 +69,7 @@ struct CommandLineTests {
         // The library rejects this value, not the argument parser.
         let url = try await Programs.run([Programs.redlock, "run", "--json", "--node", "http://a", "r", "--", "true"])
         #expect(url.status == .exited(64))
-        #expect(url.lines.last?.hasSuffix(#","hint":"`redlock help run` has the details"}"#) == true, "\(url.lines)")
+        #expect(url.lines.last?.contains(#""code":"invalidArgument""#) == true, "\(url.lines)")
         // After -- it belongs to the command.
         let outcome = try await Programs.run([Programs.redlock, "run", "--ttl", "1", "r", "--", "true", "--json"])
         #expect(outcome.lines.first?.hasPrefix("redlock run: ") == true)

@@ -41,7 +41,7 @@ struct CommandSurroundingsTests {
         close(input)
         try await eventually("the lock is held") { cluster.hasKey("r") }
         for _ in 1...4 { try await cluster.waitForExtension(of: "r") }
-        let text = await onOwnThread { errors.readBlocking { $0.contains("extended") } }
+        let text = await onOwnThread { errors.readBlocking { $0.contains("renewed") } }
         #expect(text.contains("command started"))
         shutdown(ownInput, Int32(SHUT_WR))
         #expect(await onOwnThread { program.wait() } == .exited(0))

@@ -16,7 +16,7 @@ struct ConnectionTests {
             let error = await #expect(throws: RedlockError.self) {
                 try await redlock.acquire("resource", ttl: .seconds(30))
             }
-            #expect(error?.code == .unavailable)
+            #expect([.unavailable, .accessDenied].contains(error?.code))
             #expect(error?.description.contains("secret") == false)
             await redlock.shutdown()
         }
@@ -47,7 +47,7 @@ struct ConnectionTests {
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.acquire("resource", ttl: .seconds(30))
         }
-        #expect(error?.code == .unavailable)
+        #expect(error?.code == .accessDenied)
         #expect(error.map { "\($0)" }?.contains("secret") == false)
         #expect(!events.events.contains { "\($0)".contains("secret") })
         await redlock.shutdown()

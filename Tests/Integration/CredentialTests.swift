@@ -131,7 +131,7 @@ struct CredentialTests {
                 return nil
             }
         }
-        await events.wait { $0.reason.contains("its credentials have not come yet") }
+        await events.wait { $0.reason.contains("waiting for its credentials") }
         #expect(calls.withLock { $0 } == 1)
         opener.finish()
         await events.nodesConnected(1)

@@ -75,7 +75,7 @@ struct DoctorTests {
         #expect(outcome.lines.last == "fine: 5 nodes, quorum 3: tolerates 2 failures.")
         for (node, line) in zip(cluster.nodes, outcome.lines.dropFirst()) {
             #expect(line.hasPrefix("127.0.0.1:\(node.port) ") && line.contains(" votes "))
-            #expect(line.contains(" always ") && line.contains(" master ") && line.contains(" all "))
+            #expect(line.contains(" always ") && line.contains(" primary ") && line.contains(" all "))
             #expect(node.command("DBSIZE") == .integer(0))
             // No write was made and then deleted, and no command was refused.
             for (section, words, isThere) in [

@@ -72,7 +72,7 @@ struct FailoverServiceTests {
         let (redlock, events) = try Redlock.guarded(cluster.urls)
         try await redlock.withLock("job", ttl: .seconds(12)) { _ in
             cluster.nodes[0].command("CONFIG", "SET", "maxclients", "1")
-            await events.wait { $0.kind == .extended || $0.kind == .notExtended }
+            await events.wait { $0.kind == .renewed || $0.kind == .renewalFailed }
         }
         #expect(!events.events.contains { $0.kind == .nodeDisconnected })
         await redlock.shutdown()
@@ -83,6 +83,6 @@ struct FailoverServiceTests {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect("REDLOCK_TTL=30m $R acquire -n deploy", saying: "it is new", ".1800000.")
         try await RedisNode(server: cluster.nodes[0]).restart()
-        try await cluster.start("exec $R run -n other -- true").skip(to: "for another 36 s")
+        try await cluster.start("exec $R run -n other -- true").skip(to: "36 s of quarantine")
     }
 }

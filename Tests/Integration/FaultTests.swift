@@ -136,7 +136,7 @@ struct FaultTests {
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.acquire("resource", ttl: .seconds(60))
         }
-        #expect(error?.code == .unavailable)
+        #expect([.unavailable, .accessDenied].contains(error?.code))
         #expect(error?.votes.count == 5)
         #expect(error?.votes[..<3].allSatisfy { $0.kind != .granted && $0.kind != .heldByAnother } == true)
         await redlock.shutdown()

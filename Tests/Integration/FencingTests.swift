@@ -161,7 +161,7 @@ struct FencingTests {
             #expect(error?.code == .unavailable)
             let details = error?.votes.filter { $0.kind == .errorReply }.map(\.detail) ?? []
             #expect(details.count == 2)
-            #expect(details.allSatisfy { $0.hasPrefix("it reports the fencing counter \(number), which no clock") })
+            #expect(details.allSatisfy { $0.hasPrefix("it reports the fencing counter \(number)") })
         }
         await redlock.shutdown()
         withExtendedLifetime(liars) {}
@@ -186,7 +186,7 @@ struct FencingTests {
         #expect(dry.status == .exited(0), "\(dry.lines)")
         #expect(
             dry.lines.count == 3
-                && dry.lines.allSatisfy { $0.contains(": 2 numbers, 1 would be deleted, low-water mark 1") })
+                && dry.lines.allSatisfy { $0.contains(": 2 counters, 1 would be deleted, low-water mark 1") })
         #expect(cluster.values(of: "{r}:fencing") == [old, old, old])
         #expect(cluster.nodes[0].command("EXISTS", "redlock:fencing-low-water-mark") == .integer(0))
 

@@ -99,7 +99,7 @@ struct HealthyTests {
         let (redlock, events) = try nodes.observed()
         let value = try await redlock.withLock("job", ttl: .seconds(6)) { lease in
             let first = lease.validUntil
-            await nodes.passTime(until: events) { $0.kind == .extended }
+            await nodes.passTime(until: events) { $0.kind == .renewed }
             try await eventually("the end has moved") { lease.validUntil > first }
             return 42
         }

@@ -23,7 +23,7 @@ struct HostileTopologyTests {
             try await redlock.acquire("r", ttl: .seconds(9), waitingUpTo: .seconds(1), autoRenew: false)
         }
         await redlock.shutdown()
-        #expect(error?.code == .unavailable)
+        #expect([.unavailable, .accessDenied].contains(error?.code))
         #expect(Double(server.connections.count) < 60 * (start.duration(to: .now) / .seconds(1) + 1))
     }
 

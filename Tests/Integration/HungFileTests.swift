@@ -26,7 +26,7 @@ struct HungFileTests {
         let job = try await start(on: url, filesIn: folder)
         cluster.nodes[0].command("CLIENT", "KILL", "TYPE", "normal")
         await job.skip(to: "hangs: ")
-        await job.skip(to: "extended")
+        await job.skip(to: "renewed")
         await job.expect(exit: 0)
     }
 

@@ -78,13 +78,13 @@ struct JobCommandTests {
     func ticket() async throws {
         let ticket = try await cluster.expect("$ACQUIRE deploy")[0]
         #expect(TestNodes(cluster)[0].lifetime(of: "deploy") > .seconds(1_800))
-        cluster.onAll("SET", "deploy", "another client")
+        cluster.onAll("SET", "deploy", "another client", "EX", "3600")
         try await cluster.expect("$R release --node-timeout 10s \(ticket)", exits: 76)
     }
 
     @Test("A waiter for two names does not keep the free one from --nonblock for ever")
     func freeName() async throws {
-        cluster.onAll("SET", "a", "another client")
+        cluster.onAll("SET", "a", "another client", "EX", "3600")
         let waiter = try cluster.start("exec $RUN -v --wait 1h a b -- true")
         await waiter.skip(to: "queued")
         try await cluster.expect("timeout 60 sh -c 'until $RUN -n b -- true; do sleep 0.5; done'")

@@ -69,7 +69,7 @@ struct JobTests {
     func lost() async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = "$RUN --ttl 60s --once 2026-12-01"
-        try await cluster.expect("\(job) b -- redis-cli -u $REDLOCK_NODES DEL b", exits: 76, saying: "lost 'b'")
+        try await cluster.expect("\(job) b -- redis-cli -u $REDLOCK_NODES DEL b", exits: 76)
         try await cluster.expect("\(job) b -- true", exits: 77)
     }
 

@@ -157,11 +157,11 @@ struct OnceCommandTests {
             (["--once", "2026-12-01", "--every", "1d"], "give either --once or --every"),
             (["--once-ok"], "needs --once"), (["--once-for", "1d"], "needs --once"),
             (["--once-for", "0s", "--once", "2026-12-01"], "it must be from 1s"),
-            (["--once", "2026-12-01", "--at-least", "1m"], "--at-least does not go with a job"),
+            (["--once", "2026-12-01", "--at-least", "1m"], "--at-least cannot be combined with a job"),
             (["--every", "1d", "--time-zone", "UTC"], "needs --schedule"),
             (["--once", "a", "--starting-deadline", "1m"], "needs --schedule or --every"),
-            (["--forever", "--wait", "3s"], "--wait does not go with --forever"),
-            (["--forever", "--every", "1d"], "--every does not go with --forever"),
+            (["--forever", "--wait", "3s"], "--wait cannot be combined with --forever"),
+            (["--forever", "--every", "1d"], "--every cannot be combined with --forever"),
         ])
     func usage(_ options: [String], _ words: String) async throws {
         let outcome = try await Self.run(nil, options + ["r", "--", "true"])

@@ -17,7 +17,7 @@ struct OperatorHabitTests {
         for options in ["--nb", "-s --nonblock", "--timeout 0.1"] {
             try await cluster.expect("$RUN r -- $RUN \(options) r -- true", exits: 75)
         }
-        try await cluster.expect("$RUN -x -s r -- true", exits: 64, saying: "does not go with")
+        try await cluster.expect("$RUN -x -s r -- true", exits: 64, saying: "cannot be combined with")
     }
 
     @Test("an option comes before its variable, and that before the file")

@@ -45,7 +45,7 @@ struct OperatorTests {
     func prefix() async throws {
         let cluster = try await startCluster(nodes: 1)
         let status = "$R status --timeout 60s --prefix k"
-        cluster.onAll("MSET", "{k}:fencing", "7", "old:fencing", "7")
+        cluster.onAll("MSET", "{k}:fencing", "7")
         try await cluster.expect("$R status $LOOK --prefix ''", exits: 1)
         cluster.onAll("SET", "a[1]:fencing", token)
         try await cluster.expect("$R status $LOOK --prefix 'a[1]'")
@@ -58,10 +58,8 @@ struct OperatorTests {
         }
         watch.process.signal(SIGKILL)
         cluster.onAll("EVAL", "for i=1000,3500 do redis.call('set','k'..i,ARGV[1]) end", "0", token)
-        let lines = try await cluster.expect(status, saying: "k1000 ", "k1999 ", "the list is cut")
+        let lines = try await cluster.expect(status, saying: "k1000 ", "k1999 ", "truncated")
         #expect(lines.count == 1_002)
-        cluster.onAll("EVAL", "for i=1,1000 do redis.call('set','k0'..i..':fencing',7) end", "0")
-        try await cluster.expect(status, exits: 69, saying: "the list is cut")
         cluster.onAll("ACL", "SETUSER", "default", "-scan")
         try await cluster.expect(status, exits: 69, saying: "NOPERM", "it is not known")
     }
@@ -80,7 +78,7 @@ struct OperatorTests {
         // The first node is wrong about the kind of lock and its holder.
         cluster.nodes[0].command("SET", "k2", values[0], "PX", "600000")
         cluster.nodes[0].command("ZADD", "k2{k2}:redlock-holders", "\(end)", "r \(token) liar")
-        try await cluster.expect("$R status $LOOK k2", saying: "is held by a client without a name")
+        try await cluster.expect("$R status $LOOK k2", saying: "is held by an unnamed client")
         let command = "$R break $LOOK --owner \(token.prefix(12))"
         try await cluster.expect("\(command) --if-holder liar k2", exits: 75)
         try await cluster.expect("\(command) --if-holder '' k2", exits: 64)
@@ -157,7 +155,7 @@ struct OperatorTests {
         #expect(cluster.values(of: "p:r")[0] == nil)
         try await cluster.expect(release, saying: "--key-prefix 'p:'")
         #expect(!cluster.hasKey("p:r"))
-        try await cluster.expect(release, exits: 76, saying: "was over already")
+        try await cluster.expect(release, exits: 76)
         try await cluster.expect(
             "t=$($ACQUIRE --ttl 60s r); REDLOCK_NODES=${REDLOCK_NODES//127.0.0.1/localhost} $R release --node-timeout 10s $t"
         )

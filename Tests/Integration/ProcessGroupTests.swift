@@ -150,9 +150,9 @@ struct ProcessGroupTests {
             await service.skip(to: "handled")
         }
         unsafe unlink(app)
-        await service.skip(to: "it is tried again")
+        await service.skip(to: "retrying")
         service.process.signal(SIGHUP)
-        await service.skip(to: "it is tried again")
+        await service.skip(to: "retrying")
         service.process.signal(SIGINT)
         await service.expect(exit: 128 + SIGINT)
         withExtendedLifetime(folder) {}

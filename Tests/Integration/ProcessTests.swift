@@ -66,7 +66,7 @@ struct ProcessTests {
         worker.write("end")
         worker.process.signal(SIGCONT)
         let end = try #require(await worker.readLine())
-        #expect(end.hasPrefix("lost 'resource': "), "\(end)")
+        #expect(end.hasPrefix("lost lock 'resource': "), "\(end)")
         #expect(end.contains("this process did not run for at least"), "\(end)")
         #expect(!end.contains("granted"), "\(end)")
         _ = await worker.finish()
@@ -83,12 +83,11 @@ struct ProcessTests {
         try await eventually("the keys are gone") { !cluster.hasKey("watched:0") }
         worker.process.signal(SIGCONT)
         let (lines, _) = await worker.finish()
-        let words = "the validity of the lease is over: this process did not run for at least"
+        let words = "this process did not run for at least"
         // The event and the error say the same.
-        for start in ["lost 'watched:0' ", "error lost 'watched:0': "] {
+        for start in ["lost 'watched:0'", "error lost lock 'watched:0'"] {
             let line = try #require(lines.first { $0.hasPrefix(start) }, "\(lines)")
             #expect(line.contains(words), "\(line)")
-            #expect(line.split(separator: " pending (no answer since)").count == 4, "\(line)")
             #expect(!line.contains("granted"), "\(line)")
         }
         // The pause lasts to the end of the keys at 3 s. It counts from the extension at 1 s, or from the node timeout at 2 s

@@ -76,7 +76,7 @@ struct QuarantineTests {
         let (redlock, events) = try Redlock.guarded(cluster.urls)
         let lease = try await redlock.acquire("held", ttl: .seconds(600))
         for command in commands { cluster.nodes[0].command(command) }
-        await events.wait(for: .extended)
+        await events.wait(for: .renewed)
         #expect(await redlock.answer().hasPrefix("quarantined") && cluster.hasKey("held"))
         await lease.release()
         await redlock.shutdown()
@@ -128,7 +128,7 @@ struct QuarantineTests {
     @Test("The command says at once why it waits, and for how long; `--quarantine off` does not wait")
     func notice() async throws {
         let cluster = try await startCluster(nodes: 1)
-        try await cluster.start("exec $R run --quarantine 1h r -- true").skip(to: "for another 3600 s")
+        try await cluster.start("exec $R run --quarantine 1h r -- true").skip(to: "3600 s of quarantine")
         try await cluster.expect("REDLOCK_QUARANTINE=off $R run -n --node-timeout 10s r -- true")
         try await cluster.expect("$R run --quarantine maybe r -- true", exits: 64, saying: "off, or a time")
     }

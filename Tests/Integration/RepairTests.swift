@@ -95,14 +95,14 @@ struct RepairTests {
             await lease.release()
         }
         // Long enough for a few repairs, if there were any.
-        let extended = events.events.count { $0.kind == .extended }
+        let extended = events.events.count { $0.kind == .renewed }
         try await redlock.withLock("long", ttl: .seconds(4)) { _ in
             try await eventually("extended twice") {
-                events.events.count { $0.kind == .extended } >= extended + 2
+                events.events.count { $0.kind == .renewed } >= extended + 2
             }
         }
         await redlock.shutdown()
-        let extensions = events.events.count { $0.kind == .extended } - extended
+        let extensions = events.events.count { $0.kind == .renewed } - extended
         for node in cluster.nodes {
             guard case .string(let statistics) = node.command("INFO", "commandstats") else { continue }
             func calls(_ command: String) -> Int {
@@ -130,7 +130,7 @@ struct RepairTests {
         await #expect(throws: RedlockError.self) { try await lease.extend() }
         try await eventually("the holder knows") { lease.isAtRisk }
         let risk = events.events.first { $0.kind == .atRisk }
-        #expect(risk?.reason.contains("could not be extended") == true)
+        #expect(risk?.reason.contains("renew") == true)
         #expect(risk?.votes.count { $0.kind == .errorReply } == 2)
         #expect(lease.isValid)
         for node in nodes[..<2] { node.accept() }

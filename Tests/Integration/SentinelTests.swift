@@ -33,7 +33,7 @@ struct SentinelTests {
         try await set.expect(
             "set -e; $R init; t=$($ACQUIRE --fencing held); $R status $LOOK --prefix h; $R break $LOOK -y --owner ${t:9:8} held; "
                 + "$R admin forget-counters --older-than 1h; $R doctor --timeout 60s || test $? = 1",
-            saying: "held", "1 numbers", "a set of Sentinels",
+            saying: "held", "1 counters", "a set of Sentinels",
             "down-after-milliseconds")
     }
 
@@ -108,7 +108,7 @@ struct SentinelTests {
         let (redlock, events) = try Redlock.guarded(["redis+sentinel://127.0.0.1:\(sentinel.port)/main"])
         try await redlock.withLock("r", ttl: .seconds(12)) { _ in
             let before = connections(of: sentinel)
-            await events.wait(for: .extended)
+            await events.wait(for: .renewed)
             #expect(connections(of: sentinel) == before + 1)
         }
         await redlock.shutdown()

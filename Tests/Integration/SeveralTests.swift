@@ -111,17 +111,17 @@ struct SeveralTests {
             run + ["b", "a", "--", "sh", "-c", "echo $REDLOCK_RESOURCE; \"$@\" || echo $?", "-"] + inner)
         #expect(outcome.lines.first == "a b")
         #expect(outcome.lines.last == "75", "\(outcome.lines)")
-        #expect(outcome.lines.contains { $0.contains("this command runs under it") }, "\(outcome.lines)")
+        #expect(outcome.lines.contains { $0.contains("deadlock") }, "\(outcome.lines)")
     }
 
     @Test(
         "Wrong arguments exit with 64, and the message says what is right",
         arguments: [
             (["a", "a"], "'a' is named twice"),
-            (["--shared", "a", "b"], "--shared does not go with several resources"),
-            (["--every", "15m", "a", "b"], "--every does not go with several resources"),
+            (["--shared", "a", "b"], "--shared cannot be combined with several resources"),
+            (["--every", "15m", "a", "b"], "--every cannot be combined with several resources"),
             (["a", "--wait", "3s"], "-- must follow the resource, not '--wait'; options go before the resource"),
-            ((0..<33).map(String.init), "33 resources are to be locked together"),
+            ((0..<33).map(String.init), "33 resources"),
         ])
     func usage(_ words: [String], _ message: String) async throws {
         let outcome = try await Programs.run(

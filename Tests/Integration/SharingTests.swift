@@ -301,10 +301,10 @@ struct SharingCommandTests {
         "Wrong arguments exit with 64, and the message says what is right",
         arguments: [
             (["--permits", "0"], "must be a number from 1 to 256"), (["--permits", "257"], "from 1 to 256"),
-            (["--permits", "many"], "from 1 to 256"), (["--shared", "--permits", "3"], "does not go with"),
-            (["--shared", "--at-least", "3s"], "--at-least does not go with --shared"),
-            (["--permits", "3", "--once", "2026-12-01"], "--once does not go with --permits"),
-            (["--shared", "--fencing"], "--fencing does not go with --shared"),
+            (["--permits", "many"], "from 1 to 256"), (["--shared", "--permits", "3"], "cannot be combined with"),
+            (["--shared", "--at-least", "3s"], "--at-least cannot be combined with --shared"),
+            (["--permits", "3", "--once", "2026-12-01"], "--once cannot be combined with --permits"),
+            (["--shared", "--fencing"], "--fencing cannot be combined with --shared"),
         ])
     func usage(_ options: [String], _ words: String) async throws {
         let outcome = try await Programs.run([Programs.redlock, "run"] + options + ["r", "--", "true"])

@@ -200,7 +200,7 @@ struct StatusCommandTests {
         let page = try await status(cluster, "one").lines
         #expect(page.count == 6, "\(page)")
         #expect(page[1].contains("9f86d081884c  web-3 pid=7"))
-        #expect(page[5].hasPrefix("'one' is held by web-3 pid=7 (owner 9f86d081884c) for another "))
+        #expect(page[5].hasPrefix("'one' is held by web-3 (pid 7), owner 9f86d081884c, for another "))
         #expect(page[5].hasSuffix(", on 3 of 3 nodes."))
         let table = try await status(cluster, "one", "two").lines
         #expect(table.count == 3)
@@ -226,7 +226,7 @@ struct StatusCommandTests {
         #expect(try await names("--prefix", "l*") == ["l*ck:c"])
         #expect(try await names("--key-prefix", "lock:", "--prefix", "") == ["a", "b"])
         let none = try await status(cluster, "--prefix", "nothing:")
-        #expect(none.status == .exited(1) && none.lines == ["no key has this prefix"])
+        #expect(none.status == .exited(1) && none.lines == ["no lock with this prefix is held"])
     }
 
     @Test("--watch prints a line for each change")
@@ -238,7 +238,7 @@ struct StatusCommandTests {
         ])
         #expect(await program.readLine()?.hasSuffix(" 'r' is free") == true)
         cluster.nodes[0].command("SET", "r", "somebody", "PX", "600000")
-        #expect(await program.readLine()?.contains(" 'r' is held by another client (somebody)") == true)
+        #expect(await program.readLine()?.contains(" 'r' is held by another program (value: somebody)") == true)
         cluster.nodes[0].command("DEL", "r")
         #expect(await program.readLine()?.hasSuffix(" 'r' is free") == true)
         program.process.signal(2)

@@ -128,9 +128,9 @@ struct StoreNumberTests {
             #expect(outcome.status == .exited(0), "\(outcome.lines)")
             return outcome.lines.joined()
         }
-        #expect(try await run("--dry-run").contains("3 numbers, 2 would be deleted"))
+        #expect(try await run("--dry-run").contains("3 counters, 2 would be deleted"))
         #expect(server.fencingNumber(of: "lock:a") == old)
-        #expect(try await run().contains("3 numbers, 2 deleted"))
+        #expect(try await run().contains("3 counters, 2 deleted"))
         let left = ["lock:a", "lock:b", "other", "lock:new"].map { server.fencingNumber(of: $0) }
         #expect(left == [nil, nil, old, new])
 

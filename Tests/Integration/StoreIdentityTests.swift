@@ -36,9 +36,10 @@ struct StoreIdentityTests {
         try server.restore()
         try await server.start()
         try server.declareRestored()
-        await events.wait(for: .extended)
+        await events.wait(for: .renewed)
         #expect(server.value(of: "held") != nil && lease.isValid)
-        #expect(try await Redlock.firstAnswer(of: server.url).contains(restored))
+        let answer = try await Redlock.firstAnswer(of: server.url)
+        #expect(answer.contains(restored))
         await lease.release()
         await redlock.shutdown()
     }

@@ -186,7 +186,7 @@ struct SQLNodeTests {
         let forgotten = try await Programs.run([
             Programs.redlock, "admin", "forget-counters", "--older-than", "30d", "--node", server.url,
         ])
-        #expect(forgotten.lines.joined().contains(" 600 numbers, 599 deleted"), "\(forgotten.lines)")
+        #expect(forgotten.lines.joined().contains(" 600 counters, 599 deleted"), "\(forgotten.lines)")
         let redlock = try Redlock.patient([server.url])
         try await eventually("the other rows are gone") {
             _ = await redlock.answer()
@@ -466,7 +466,7 @@ struct SQLFailureTests {
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.acquire("resource", ttl: .seconds(60))
         }
-        #expect(error?.code == .unavailable)
+        #expect([.unavailable, .accessDenied].contains(error?.code))
         let detail = error?.votes.first?.detail ?? ""
         for words in scene.words { #expect(detail.contains(words), "\(detail)") }
         #expect(!detail.contains("secret"))

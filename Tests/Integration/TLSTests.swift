@@ -53,7 +53,7 @@ struct TLSTests {
         let scene = try await TLSScene.start(for: "DNS:redis.example.com,IP:10.0.0.1")
         let port = scene.port
         let name = try await Self.outage("rediss://127.0.0.1:\(port)", scene.tls)
-        #expect(name == "TLS: the server's certificate is not for '127.0.0.1' but for redis.example.com, 10.0.0.1")
+        #expect(name.contains("not for '127.0.0.1' but for redis.example.com, 10.0.0.1"))
         let host = try await Self.outage("rediss://localhost:\(port)", scene.tls)
         #expect(host.contains("not for 'localhost' but for redis.example.com"))
         let unknown = try await Self.outage("rediss://127.0.0.1:\(port)", Redlock.Configuration.TLS())
@@ -132,7 +132,7 @@ struct TLSTests {
         proxy.change(0) { $0.blocksToClient = 1 }
         let reason = try await Self.outage(
             "rediss://127.0.0.1:\(proxy.ports[0])", scene.tls, connectTimeout: .milliseconds(200))
-        #expect(reason == "not connected within the connect timeout")
+        #expect(reason == "connection timed out")
         // What was held back comes, and the next connection is made.
         let (redlock, events) = try Redlock.observed(["rediss://127.0.0.1:\(proxy.ports[0])"]) { $0.tls = scene.tls }
         proxy.change(0) { $0.blocksToClient = 0 }

@@ -82,10 +82,10 @@ struct TicketTests {
         for step in ["extend", "release"] {
             let late = try await run(cluster, [step, ticket])
             #expect(late.status == .exited(76))
-            #expect(late.lines.first?.contains("the lease of this ticket") == true)
+            #expect(late.lines.first?.contains("ticket's lease") == true)
             let bad = try await run(cluster, [step, "nonsense"])
             #expect(bad.status == .exited(64))
-            #expect(bad.lines.first?.hasSuffix("this is no ticket of `redlock acquire`") == true)
+            #expect(bad.lines.first?.hasSuffix("invalid ticket; give the line that `redlock acquire` printed") == true)
         }
     }
 }

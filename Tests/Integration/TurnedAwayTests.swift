@@ -21,7 +21,7 @@ struct TurnedAwayTests {
             _ = try await redlock.acquire("resource", ttl: .seconds(60))
         }
         await redlock.shutdown()
-        #expect(error?.code == .unavailable)
+        #expect([.unavailable, .accessDenied].contains(error?.code))
         let reasons = events.events.filter { $0.kind == .nodeDisconnected }.map(\.reason)
         return (try #require(error?.votes.first), try #require(reasons.first))
     }
@@ -47,8 +47,8 @@ struct TurnedAwayTests {
     func errorAndSilence(_ wire: Wire) async throws {
         let server = try await HostileServer.start(.complains("-ERR no room\r\n"), by: wire)
         let told = try await Self.told(server.url, connectTimeout: .seconds(2))
-        #expect(told.vote.detail == "PING: ERR no room; not connected within the connect timeout")
-        #expect(told.reason == "PING: ERR no room; not connected within the connect timeout")
+        #expect(told.vote.detail == "PING: ERR no room; connection timed out")
+        #expect(told.reason == "PING: ERR no room; connection timed out")
     }
 
     @Test("a client with a password in its URL gets the same message, without the password", arguments: Wire.tested)

@@ -134,7 +134,7 @@ struct WaitQueueTests {
         let entry = "string.format('%016x \((time(nil) + 3_000) * 1_000) 3600000 200 x',i)"
         cluster.onAll(
             "EVAL", "for i=1,\(Limits.waiters) do redis.call('zadd','r{r}:redlock-queue',0,\(entry)) end", "0")
-        cluster.onAll("SET", "r", "other")
+        cluster.onAll("SET", "r", "other", "EX", "3600")
         let (redlock, events) = try Redlock.observed(cluster.urls)
         let waiter = Task { try await redlock.acquire("r", ttl: .seconds(10), waitingUpTo: .seconds(600)) }
         await events.wait { $0.kind == .queued && $0.position == Limits.waiters + 1 }
@@ -218,7 +218,7 @@ struct WaitQueueTests {
         let redlock = try Redlock.patient(cluster.urls)
         try await redlock.withLock("r") { _ in plant(cluster, endingIn: 3_000, length: 3_600) }
         let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(10)) }
-        #expect(error?.message.hasPrefix("the lock is reserved") == true)
+        #expect(error?.message.contains("is reserved") == true)
         await redlock.shutdown()
     }
 

@@ -342,7 +342,7 @@ extension Clients {
         switch refusal.reason {
         case .unavailable: timeline.mark(.unavailable)
         case .expired: timeline.mark(.expiredWhileAcquiring)
-        case .heldByAnother, .denied, .cancelled, .shutDown, .otherPermits: break
+        case .heldByAnother, .denied, .cancelled, .shutDown, .otherPermits, .permanentKey: break
         }
         if workers[worker].request?.maximumAttempts == refusal.attempts { timeline.mark(.attemptsSpent) }
         recordPause(refusal.pause, client, &timeline)

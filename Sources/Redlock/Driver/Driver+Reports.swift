@@ -72,10 +72,10 @@ extension Driver {
             event?.fencingToken = grant.fencingToken
             event?.remaining = until(grant.validUntil)
         case .extended(let lock, let validUntil, let votes):
-            event = about(.extended, lock, votes)
+            event = about(.renewed, lock, votes)
             event?.remaining = until(validUntil)
         case .notExtended(let lock, let refusal):
-            event = about(.notExtended, lock, refusal.votes, after: refusal.pause)
+            event = about(.renewalFailed, lock, refusal.votes, after: refusal.pause)
             event?.remaining = callers[lock]?.lease.map { until($0.validUntil) }
             event?.reason = refusal.message
             event?.code = refusal.reason.code
@@ -125,12 +125,12 @@ extension Driver {
         case .evicts(let node, let policy):
             event = about(.nodeEvicts, node: node)
             event?.reason =
-                "it evicts keys when its memory is full (\(policy)), and a lock then has two holders; set maxmemory-policy to noeviction"
+                "it evicts keys when its memory is full (\(policy)), so a lock can get two holders; set maxmemory-policy to noeviction"
         case .releaseDropped(let node):
             event = about(.releaseDropped, node: node)
         case .overloaded:
             event = Redlock.Event(kind: .overloaded)
-            event?.reason = "this process asks for more than the nodes answer in time"
+            event?.reason = Refusal.overload
         case .notificationsDenied(let node, let reason):
             event = about(.notificationsDenied, node: node)
             event?.reason = reason

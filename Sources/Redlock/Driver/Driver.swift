@@ -19,7 +19,7 @@ final class Driver: @unchecked Sendable {
         /// The last reference to a lease is gone.
         case drop(LockID)
         case adminRequest(AdminRequest, Answering<[AdminRequest.Answers]>)
-        case health(Answering<Health>)
+        case health(refusing: NodeSet, Answering<Health>)
         case pause(Pause)
         case cancelPause(Pause)
         /// The first observer was added, or the last one removed.
@@ -191,8 +191,8 @@ extension Driver {
             let id = AdminRequestID(number: adminRequestCount)
             adminRequests[id] = caller
             return .adminRequest(id, adminRequest)
-        case .health(let caller):
-            caller.answer(health())
+        case .health(let refusing, let caller):
+            caller.answer(health(refusing: refusing))
             return nil
         case .pause(let pause):
             pauses.add(pause)
@@ -214,8 +214,8 @@ extension Driver {
         }
     }
 
-    private func health() -> RedlockCore.Health {
-        var health = core.engine.health(at: clock.now())
+    private func health(refusing: NodeSet) -> RedlockCore.Health {
+        var health = core.engine.health(at: clock.now(), refusing: refusing)
         // Between two terms, a call of `lead` has neither a lease nor a request. It counts as waiting.
         health.waiting = max(health.waiting, candidates.withLock { $0 } - health.leases)
         return health
@@ -235,7 +235,7 @@ extension Driver {
         case .cancelled:
             failure = error(Refusal(reason: .cancelled, attempts: 0, votes: []), resource)
         case .tooMany:
-            let message = "\(Limits.locks) locks are held or waited for already"
+            let message = "\(Limits.locks) locks are already held or awaited; that is the limit of a client"
             failure = RedlockError(.unavailable, message, resource: resource)
         }
         request.finish(.failure(failure))?.resume()
@@ -390,6 +390,7 @@ extension Driver {
             callers.lease(of: lock)?.risk(false)
         case .lost(let lock, let loss), .foundGone(let lock, let loss):
             guard let recipient = callers[lock] else { return }
+            recipient.lease?.withLock { $0.mayHaveLostKeys = !loss.reason.leavesKeysIntact }
             recipient.lease?.lost(
                 RedlockError(
                     loss.reason == .shutDown ? .shutDown : .lost, loss.message, resource: recipient.resource,
@@ -426,7 +427,7 @@ extension Driver {
     /// - Parameter pause: How long this process did not run; nil if that did not matter.
     func votes(_ votes: [Vote], after pause: Nanoseconds? = nil) -> [NodeVote] {
         zip(votes, nodes.indices).map { vote, node in
-            nodeVote(vote, of: node, detail: pause != nil && vote == .pending ? "no answer since" : "")
+            nodeVote(vote, of: node, detail: pause != nil && vote == .pending ? "no answer since the pause" : "")
         }
     }
 

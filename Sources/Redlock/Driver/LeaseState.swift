@@ -15,6 +15,7 @@ struct LeaseState: Sendable {
         var releaseBegun = false
         var hasMinimumHold = false
         var isMinimumHoldLost = false
+        var mayHaveLostKeys = false
 
         fileprivate var storedWatchers: Watchers? {
             if case .watchers(let watchers) = audience { watchers } else { nil }

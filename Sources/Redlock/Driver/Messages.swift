@@ -1,64 +1,49 @@
 internal import RedlockCore
 
-// Messages of errors and events: the reasons of refusals, risks and losses.
-
-extension Nanoseconds {
-    /// The length as text, rounded down: `310 ms`, `3.1 s`.
-    fileprivate var textRoundedDown: String {
-        let milliseconds = count / 1_000_000
-        guard milliseconds >= 1_000 else { return "\(milliseconds) ms" }
-        return "\(milliseconds / 1_000).\(milliseconds % 1_000 / 100) s"
-    }
-
-    /// The text for a gain of the client's wall clock.
-    fileprivate var clockGainText: String {
-        "the wall clock of this machine gained \(textRoundedDown) on its boot clock: it was set, or the machine was stopped"
-    }
-
-    /// The text for the length of a pause.
-    fileprivate var pauseText: String {
-        "this process did not run for at least \(textRoundedDown), or its event loop was blocked"
-    }
-}
+// The texts of refusals, risks and losses. Tests/Integration/messages.txt shows the common ones as users see them.
 
 extension Refusal {
-    var message: String {
-        let text = messageWithoutPause
-        return pause.map { "\(text); meanwhile \($0.pauseText)" } ?? text
-    }
-
-    /// The message; if several resources were asked for, it names the first that was taken.
+    /// For the error. Of several resources, it names the one that is held.
     func message(on resource: Resource) -> String {
-        guard reason == .heldByAnother, ahead == nil, let index = takenName.map(Int.init),
-            resource.all.indices.contains(index)
-        else { return message }
-        return "another client, or another task of this process, holds '\(resource.all[index])'"
+        guard reason == .heldByAnother else { return "could not acquire lock '\(resource)': \(message)" }
+        let name = takenName.flatMap { resource.all.dropFirst(Int($0)).first } ?? resource
+        return contention(for: "lock '\(name)'").adding(pause: pause)
     }
 
-    private var messageWithoutPause: String {
-        switch (reason, ahead) {
-        case (.unavailable, _) where isSplit:
-            "no client has a quorum, and the votes stay split: keys of dead clients may have to expire first"
-        case (.unavailable, nil) where votes.allSatisfy { $0 == .failed(.overloaded) }:
-            "this process asks for more than the nodes answer in time, so they were not asked"
-        case (.unavailable, nil) where votes.contains(where: \.isInQuarantine):
-            "\(reason.message): after a start or a failover, new locks wait for the quarantine (Configuration.quarantine)"
-        case (.heldByAnother, nil) where isReserved:
-            "the lock is reserved for a client that came earlier and waits for it"
-        case (.heldByAnother, nil) where waitersAhead > 0:
-            "another client holds the lock, and \(waitersAhead == 1 ? "one that came earlier waits" : "\(waitersAhead) that came earlier wait") for it"
-        case (.heldByAnother, .holder):
-            "this process itself holds the lock: this task or another of its tasks acquired it"
-        case (.heldByAnother, .contender):
-            "another client holds the lock, and other tasks of this process are ahead in the queue"
-        case (_, .holder):
-            "\(reason.message); this process holds the lock itself"
-        case (_, .contender):
-            "\(reason.message); other tasks of this process are ahead in the queue for the lock"
-        case (_, _):
-            reason.message
+    /// For events, which name the resource themselves.
+    var message: String { cause.adding(pause: pause) }
+
+    private func contention(for lock: String) -> String {
+        if ahead == .holder { return "\(lock) is held by this process" }
+        if isReserved { return "\(lock) is reserved for a client that has waited longer" }
+        if isSplit { return "\(lock) is contended" }
+        if isForeign {
+            return "\(lock) is blocked by a key of another program. If that key is application data, and not a lock, "
+                + "set Configuration.keyPrefix on all clients"
+        }
+        let holder = takenName == nil ? "another client" : "another client or task"
+        return "\(lock) is held by \(holder)" + (waitersAhead > 0 ? "; waiters ahead: \(waitersAhead)" : "")
+    }
+
+    private var cause: String {
+        switch reason {
+        case .heldByAnother: contention(for: "it")
+        case .unavailable where isSplit:
+            "several clients each hold a minority of the nodes; keys of dead clients must expire first"
+        case .unavailable where votes.allSatisfy { $0 == .failed(.overloaded) }: Self.overload
+        case .unavailable: votes.summary
+        case .denied: "this client is rejected; check the URL and the permissions"
+        case .expired: "the attempt took longer than the TTL or the quarantine allows"
+        case .cancelled: "the task was cancelled"
+        case .shutDown: Loss.Reason.shutDown.message
+        case .otherPermits(let count): "it has \(count) permits now; all clients must name the same number"
+        case .permanentKey:
+            "a key with this name exists and never expires, so it is probably application data. Use another name, or set "
+                + "Configuration.keyPrefix on all clients"
         }
     }
+
+    static let overload = "this process sends more requests than the nodes can answer in time; limit its concurrency"
 
     /// More about a vote that this request did not get itself.
     func detail(of vote: Vote) -> String {
@@ -67,13 +52,6 @@ extension Refusal {
         case (.contender, .notAsked): "other tasks of this process are ahead"
         case (_, _): ""
         }
-    }
-}
-
-extension Vote {
-    fileprivate var isInQuarantine: Bool {
-        guard case .failed(.quarantined(let quarantine, _)) = self else { return false }
-        return if case .dataLoss = quarantine.reason { true } else { false }
     }
 }
 
@@ -86,25 +64,26 @@ extension Refusal.Reason {
         case .expired: .expired
         case .cancelled: .cancelled
         case .shutDown: .shutDown
-        case .otherPermits: .invalidArgument
-        }
-    }
-
-    var message: String {
-        switch self {
-        case .heldByAnother: "another client holds the lock"
-        case .unavailable: "too few nodes could be reached or could vote"
-        case .denied: "too many nodes refuse this user; check the password and the permissions with `redlock doctor`"
-        case .expired: "the nodes took longer to grant the lock than its validity or the quarantine allows"
-        case .cancelled: "the task was cancelled"
-        case .shutDown: "the coordinator is shut down"
-        case .otherPermits(let count): "it has \(count) permits now; all clients must name the same number"
+        case .otherPermits, .permanentKey: .invalidArgument
         }
     }
 }
 
+extension [Vote] {
+    /// Why these votes make no quorum.
+    fileprivate var summary: String {
+        let failed = filter { if case .failed = $0 { true } else { false } }
+        guard !failed.isEmpty else { return "too few nodes confirmed it" }
+        let state = failed.allSatisfy(\.isQuarantined) ? "in quarantine" : "unavailable"
+        guard count > 1 else { return "the node is \(state)" }
+        return "\(failed.count) of \(count) nodes \(failed.count == 1 ? "is" : "are") \(state)"
+    }
+}
+
 extension ExtensionRefusal {
-    var message: String { pause.map { "\(reason.message); \($0.pauseText)" } ?? reason.message }
+    var message: String {
+        (reason == .notExtended ? "\(reason.message): \(votes.summary)" : reason.message).adding(pause: pause)
+    }
 }
 
 extension ExtensionRefusal.Reason {
@@ -119,8 +98,8 @@ extension ExtensionRefusal.Reason {
 
     var message: String {
         switch self {
-        case .notExtended: "no quorum of nodes extended the lease; it stays valid until the end it had"
-        case .expired: "the validity of the lease is over"
+        case .notExtended: "the lease keeps its previous expiry"
+        case .expired: "the lease expired"
         case .lost: "the lease is lost"
         case .released: "the lease was released"
         }
@@ -129,42 +108,59 @@ extension ExtensionRefusal.Reason {
 
 extension RiskReport {
     var message: String {
-        let text = clockGain.map { "\(risk.message): \($0.clockGainText)" } ?? risk.message
-        return pause.map { "\(text): \($0.pauseText)" } ?? text
-    }
-}
-
-extension Risk {
-    var message: String {
-        switch self {
-        case .noSpareNode: "no spare node is left: if another fails, the lease cannot be extended"
-        case .notExtended: "the lease could not be extended so far"
-        case .clockGained: "the lease is checked again, and may be over"
-        }
+        let text =
+            switch risk {
+            case .noSpareNode: "no spare node is left; one more failure ends the lease"
+            case .notExtended: "could not renew it; retrying"
+            case .clockGained: "the lease may have expired; checking with the nodes"
+            }
+        return text.adding(clockGain: clockGain).adding(pause: pause)
     }
 }
 
 extension Loss {
     var message: String {
-        let text = clockGain.map { "\(reason.message): \($0.clockGainText)" } ?? reason.message
-        return pause.map { "\(text): \($0.pauseText)" } ?? text
+        let blamesNodes = reason == .notExtended && pause == nil
+        let text = blamesNodes ? "\(reason.message): \(votes.summary)" : reason.message
+        return text.adding(clockGain: clockGain).adding(pause: pause)
     }
 }
 
 extension Loss.Reason {
     var message: String {
         switch self {
-        case .notExtended: "the end of validity is near and the lease was not extended"
-        case .expired: "the validity of the lease is over"
-        case .taken: "a quorum of nodes no longer has the lock"
-        case .clockJumped:
-            "a node's clock was set forward, and without it no quorum has the lock (Configuration.watchesClocks)"
-        case .keyGone:
-            "a node lost the lock before its time, and without that node no quorum has it (Configuration.watchesClocks)"
-        case .notReclaimed: "a node lost the lock in a restart or a failover, and it could not be restored in time"
-        case .clockGained: "the lease may be over, and no quorum of nodes confirmed it"
-        case .maximumHold: "the lease was held for as long as it may be (Configuration.maximumHold)"
+        case .notExtended: "could not renew it in time"
+        case .expired: "the lease expired"
+        case .taken: "its key was deleted, evicted or overwritten"
+        case .clockJumped: "a node's clock was set forward, so its key may expire early; let NTP slew that clock"
+        case .keyGone: "a node lost its key early, and too few other nodes have it"
+        case .notReclaimed: "its key was lost in a restart or a failover, and could not be restored in time"
+        case .clockGained: "the lease may have expired, and too few nodes confirmed it"
+        case .maximumHold: "maximum hold time reached (Configuration.maximumHold)"
         case .shutDown: "the client was shut down"
         }
+    }
+
+    /// Whether the nodes still keep other clients out until the lease's validity ends.
+    var leavesKeysIntact: Bool { [.notExtended, .expired, .maximumHold, .shutDown].contains(self) }
+}
+
+extension String {
+    fileprivate func adding(pause: Nanoseconds?) -> String {
+        pause.map { "\(self); this process did not run for at least \($0.textRoundedDown)" } ?? self
+    }
+
+    fileprivate func adding(clockGain: Nanoseconds?) -> String {
+        guard let clockGain else { return self }
+        return "\(self); this machine was suspended, or its clock was set forward, by \(clockGain.textRoundedDown)"
+    }
+}
+
+extension Nanoseconds {
+    /// The length as text, rounded down: `310 ms`, `3.1 s`.
+    fileprivate var textRoundedDown: String {
+        let milliseconds = count / 1_000_000
+        guard milliseconds >= 1_000 else { return "\(milliseconds) ms" }
+        return "\(milliseconds / 1_000).\(milliseconds % 1_000 / 100) s"
     }
 }

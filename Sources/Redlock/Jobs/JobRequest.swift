@@ -24,7 +24,7 @@ package struct JobRequest: Sendable {
         try configuration.checkTTL(ttl, resource)
         if let problem = policy.problem { throw invalid(problem) }
         guard JobPolicy.timeLimits.contains(memory) else {
-            throw invalid("the run is to be remembered for \(memory); it must be from 1 second to 366 days")
+            throw invalid("the time to remember a run is \(memory); it must be from 1 second to 366 days")
         }
         guard (1...Run.nameBytes).contains(run.name.utf8.count) else {
             throw invalid("the name of the run has \(run.name.utf8.count) bytes; it must have 1 to \(Run.nameBytes)")

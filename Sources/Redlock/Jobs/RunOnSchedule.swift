@@ -87,7 +87,7 @@ extension Redlock {
             await Pause(until: driver.clock.now() + length).wait(on: driver)
             try WaitScope.check()
             if driver.isShuttingDown.withLock({ $0 }) {
-                throw RedlockError(.shutDown, Refusal.Reason.shutDown.message, resource: request.resource)
+                throw RedlockError(.shutDown, Loss.Reason.shutDown.message, resource: request.resource)
             }
         }
     }

@@ -31,14 +31,14 @@ package struct Capabilities: Hashable, Sendable {
             return "\(store) has exclusive locks of one resource only; \(mode.name) needs Redis or Valkey nodes"
         }
         guard ttl < shortestTTL else { return nil }
-        return "\(store) ends locks by whole seconds; the ttl must be \(shortestTTL.secondsRoundedUp) s or more"
+        return "\(store) expires locks in whole seconds; the ttl must be \(shortestTTL.secondsRoundedUp) s or more"
     }
 
     /// The answer to a command that the store cannot carry out; nil if it can.
     package func refusal(of command: Command) -> Answer? {
         let reason: String?
         switch command.operation {
-        case .requestHandOver where !hasAllModes: reason = "\(store) passes on no request for a hand-over"
+        case .requestHandOver where !hasAllModes: reason = "\(store) does not support hand-overs"
         case .ask(.clock) where !hasWallClock: reason = "the locks of \(store) do not depend on a wall clock"
         case .verb(.acquire(let milliseconds, _)):
             reason = problem(with: command.mode, ttl: .milliseconds(milliseconds))

@@ -38,8 +38,10 @@ package struct OwnerID: Hashable, Sendable {
 
     package static let digits = 40
 
-    /// Stands for the owner of a key that has no owner ID: a client of another library, readers, or finished work.
+    /// Stands for the owner of a key that has no owner ID: readers, or a reservation.
     package static let anonymous = OwnerID(number: 0)
+    /// Stands for the owner of a key that another program has set.
+    package static let foreign = OwnerID(number: .max)
 
     /// Appends the 40 lower-case hexadecimal digits.
     package func write(to buffer: inout [UInt8]) {

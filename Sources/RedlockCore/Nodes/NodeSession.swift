@@ -625,13 +625,13 @@ extension NodeSession {
         if isWatched, let command = probeIfDue(at: context) { return .send(command) }
         switch phase {
         case .connecting(_, let deadline) where deadline <= context.now:
-            let late = "not connected within the connect timeout"
+            let late = "connection timed out"
             guard let complaint else { return .disconnect(reason: late, .unreachable) }
             return .disconnect(reason: "\(complaint); \(late)", .turnedAway)
         case .backingOff(let until, _) where until <= context.now:
             return .connect
         case .ready where silenceDeadline(context.policy) <= heardUntil:
-            return .disconnect(reason: "silent for longer than the silence timeout", .unreachable)
+            return .disconnect(reason: "it stopped answering", .unreachable)
         case .idle, .connecting, .backingOff, .ready, .closed:
             return nil
         }

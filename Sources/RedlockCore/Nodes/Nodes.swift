@@ -37,8 +37,9 @@ struct Nodes: Sendable {
     private var denying = NodeSet()
     /// The nodes that got the source of a script that acquires, on their present connection: for shared holders, and for other locks.
     private var haveSource = (sharedHolders: NodeSet(), locks: NodeSet())
-    /// The nodes that have last refused the user, the password or an acquire for lack of a permission.
-    private(set) var denied = NodeSet()
+    /// A node may accept a connection, and still deny the acquires on it.
+    private var connectionDenials: Denials
+    private var acquireDenials: Denials
     /// When the last recovery of any node ends. Every vote reads it.
     private var recoveryEnd = Instant.distantPast
     private var connections: UInt64 = 0
@@ -52,6 +53,8 @@ struct Nodes: Sendable {
         all = NodeSet(first: count)
         sessions = (0..<count).map { NodeSession(node: $0, inFlightLimit: InFlightLimit(inFlightLimit)) }
         subscriptions = Subscriptions(nodes: count)
+        connectionDenials = Denials(nodes: count)
+        acquireDenials = Denials(nodes: count)
     }
 
     var hasNews: Bool { !pending.isEmpty }
@@ -82,6 +85,8 @@ extension Nodes {
     func isUsable(_ node: Int, at now: Instant) -> Bool { sessions[node].isUsable(at: now) }
     /// Whether the node is connected and not stalled, and its answer to a release counts.
     func isResponsive(_ node: Int) -> Bool { sessions[node].isResponsive }
+    /// The nodes that reject this client for good.
+    func denying(at now: Instant) -> NodeSet { connectionDenials.final(at: now).union(acquireDenials.final(at: now)) }
     /// Whether this client has noticed after this instant that the node may have lost data.
     func hasLostData(_ node: Int, since instant: Instant) -> Bool { instant < sessions[node].memory.changeSeenAt }
 
@@ -337,7 +342,7 @@ extension Nodes {
         precondition(pending.isEmpty, "a node is distrusted before its next vote is counted")
         guard case .ready(connection) = sessions[node].phase else { return nil }
         guard sessions[node].isAsked else {
-            disconnect(node, "it answered what was not asked", .unreachable, &batch)
+            disconnect(node, "it sent an unexpected reply", .unreachable, &batch)
             return nil
         }
         let isLate = sessions[node].isStalled
@@ -357,9 +362,9 @@ extension Nodes {
         }
         if !isLate { batch.endPart(of: entry.broadcast, node) }
         if error == .denied, entry.command.isAcquire {
-            denied.insert(node)
+            acquireDenials.recordDenial(by: node, at: batch.now)
         } else if entry.command.isAcquire {
-            denied.remove(node)
+            acquireDenials.recordAcceptance(by: node)
         }
         switch entry.command.operation {
         case .ask(.clock):
@@ -369,14 +374,14 @@ extension Nodes {
         case .ask(.identity):
             probed(answer, of: node, sentAt: entry.sentAt, isWanted: isWanted, &batch)
             return nil
-        case .replaceRecord:
+        case .replaceRecord where entry.purpose == .none:
             if case .failed(let error) = answer {
                 sessions[node].recordRefused(error.text, isDenied: error.kind == .denied, &batch)
             }
             return nil
         case .verb(.release(.nothing)) where batch.policy.parameters.quarantines && answer.vote != .missing:
             sessions[node].remember(entry.order, batch)
-        case .verb, .requestHandOver, .write, .ask(.key), .ask(.value):
+        case .verb, .requestHandOver, .write, .replaceRecord, .ask(.key), .ask(.value):
             break
         }
         if case .adminRequest = entry.purpose {
@@ -454,7 +459,7 @@ extension Nodes {
         guard case .connecting(connection, _) = sessions[node].phase else { return }
         switch handshake.primary {
         case .failure(let error):
-            disconnect(node, error.text, .turnedAway, &batch)
+            disconnect(node, error.text, error.kind == .replica ? .turnedAway : .denied, &batch)
         case .success(let facts):
             if let permission = facts.missingPermission, batch.policy.parameters.quarantines {
                 let reason = "this user cannot detect restarts and failovers; add \(permission) to its ACL"
@@ -462,7 +467,7 @@ extension Nodes {
             }
             sessions.identify(node, as: facts.name, &batch)
             forgetScripts(of: node)
-            denied.remove(node)
+            connectionDenials.recordAcceptance(by: node)
             batch.report(.connected(node: node))
             post(.availabilityChanged, of: node)
             let before = sessions[node].memory
@@ -489,7 +494,12 @@ extension Nodes {
             return
         }
         if end.isNews { post(.availabilityChanged, of: node) }
-        if kind == .denied { denied.insert(node) } else { denied.remove(node) }
+        if kind == .denied {
+            connectionDenials.recordDenial(by: node, at: batch.now)
+        } else {
+            connectionDenials.forget(node)
+        }
+        acquireDenials.forget(node)
         endConfirmation(node, &batch)
         sessions.startHandover(of: node, at: batch.context)
         if end.isNews, case .backingOff(let until, _) = sessions[node].phase, !batch.isShuttingDown {
@@ -637,7 +647,7 @@ extension Nodes {
         case .quarantineOver: batch.report(.quarantineOver(node: node))
         case .beginConfirmation: beginConfirmation(node, &batch)
         case .confirmationTimedOut:
-            failConfirmation(node, "not connected within the connect timeout", .unreachable, &batch)
+            failConfirmation(node, "connection timed out", .unreachable, &batch)
         case .appoint: sessions.appoint(node, &batch)
         case .send(let command): batch.directives.append(.send(command, to: node))
         case .connect: connect(node, &batch)

@@ -9,6 +9,8 @@ struct Obstacles: Sendable {
     private var queued = NodeSet()
     /// Whether a node would grant, but for such a waiter.
     private var isKeptForWaiter = false
+    /// The nodes whose key never expires. This library sets no such key.
+    private(set) var permanent = NodeSet()
     private(set) var waitersAhead = 0
     /// When the first of the obstacles expires.
     private(set) var firstExpiry = Instant.distantFuture
@@ -25,6 +27,7 @@ struct Obstacles: Sendable {
         if ahead > 0 { queued.insert(node) }
         waitersAhead = max(waitersAhead, ahead)
         if let remaining, remaining < .forever { firstExpiry = min(firstExpiry, now + remaining + Self.expiryMargin) }
+        if remaining == .forever { permanent.insert(node) }
         switch (obstacle, mode) {
         case (.waiter, _): return isKeptForWaiter = true
         case (.name(let position), .several): heldNames.append(position)
@@ -52,6 +55,7 @@ struct Obstacles: Sendable {
 
     func describe(in refusal: inout Refusal, _ quorum: Quorum) {
         refusal.waitersAhead = waitersAhead
+        refusal.isForeign = owners.contains { $0.ownerID == .foreign && quorum.isMetInOneList(by: $0.nodes) }
         refusal.takenName = heldName
         refusal.isReserved = isKeptForWaiter && !owners.contains { quorum.isMetInOneList(by: $0.nodes) }
     }

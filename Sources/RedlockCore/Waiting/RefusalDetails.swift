@@ -35,6 +35,7 @@ struct RefusalDetails: Sendable {
     func reason(_ tally: Tally, _ grants: GrantQuorum) -> Refusal.Reason? {
         let quorum = grants.majority
         // One broken node must not end the request, so more nodes must say so than are allowed to fail.
+        if quorum.isOutOfReach(without: obstacles.permanent) { return .permanentKey }
         if let count = otherPermits.counts.mostCommon(by: { $0 }) {
             let isConfirmed = quorum.isOutOfReach(without: otherPermits.nodes)
             guard tally.isComplete || isConfirmed && Set(otherPermits.counts).count == 1 else { return nil }
@@ -67,8 +68,10 @@ extension LockMachine {
         .Reason?
     {
         switch reason {
-        case .otherPermits: reason
-        default: request.endsIfDenied && context.policy.quorum.isOutOfReach(without: nodes.denied) ? .denied : nil
+        case .otherPermits, .permanentKey: reason
+        default:
+            request.endsIfDenied && context.policy.quorum.isOutOfReach(without: nodes.denying(at: context.now))
+                ? .denied : nil
         }
     }
 

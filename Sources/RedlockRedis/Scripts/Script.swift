@@ -42,6 +42,8 @@ extension Script {
     /// - Returns 1 if it was replaced, and 0 if not.
     package static let replaceRecord = Script(
         """
+        \(keyHelpers)
+        checkMemory(KEYS[1])
         if redis.call('GET', KEYS[1]) ~= (ARGV[2] or false) then
             return 0
         end

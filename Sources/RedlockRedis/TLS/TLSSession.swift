@@ -172,14 +172,19 @@ extension TLSSession {
         switch Int32(truncatingIfNeeded: result) {
         case X509_V_ERR_HOSTNAME_MISMATCH, X509_V_ERR_IP_ADDRESS_MISMATCH:
             return TLSFailure(
-                .name, "the server's certificate is not for '\(name.printable)' but for \(certificateNames)")
+                .name,
+                "the server's certificate is not for '\(name.printable)' but for \(certificateNames); ?name=HOST in the URL sets the expected name"
+            )
         case X509_V_ERR_CERT_HAS_EXPIRED: return TLSFailure(.expired, "the server's certificate has expired")
         case X509_V_ERR_CERT_NOT_YET_VALID:
             return TLSFailure(.notYetValid, "the server's certificate is not valid yet: is this machine's clock right?")
         case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY,
             X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE, X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT,
             X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN, X509_V_ERR_CERT_UNTRUSTED:
-            return TLSFailure(.unknownAuthority, "no trusted authority signed the server's certificate (\(reason))")
+            return TLSFailure(
+                .unknownAuthority,
+                "no trusted authority signed the server's certificate (\(reason)); add ?ca=FILE to the URL, or "
+                    + "?accept-any-certificate=unsafe if the hoster publishes no CA")
         default: return TLSFailure(.other, "the server's certificate is refused: \(reason)")
         }
     }

@@ -39,7 +39,10 @@ enum PartitionCheck {
                     + "give all the same number")
         default:
             let error = all.lazy.compactMap { if case .error(let text) = $0 { text } else { nil } }.first
-            return .unknown(LinkFailure("its key \(Partition.countKey): \(error ?? "no number")", .notReady))
+            return .unknown(
+                LinkFailure(
+                    "its key \(Partition.countKey): \(error ?? "no number")",
+                    all.contains(where: \.isDenial) ? .denied : .notReady))
         }
     }
 }

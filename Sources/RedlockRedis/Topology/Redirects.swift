@@ -51,7 +51,7 @@ final class Redirects: ReplySource {
     func read(_ reader: ReplyReader) throws(ReplyReader.ProtocolError) {
         while let reply = try reader.next() {
             guard let entry = atOwner.popFirst() else {
-                throw ReplyReader.ProtocolError(description: "it answered what was not asked")
+                throw ReplyReader.ProtocolError(description: "it sent an unexpected reply")
             }
             if case .error(let text) = reply, text.hasPrefix("MOVED ") || text.hasPrefix("CLUSTERDOWN ") {
                 onReplies?(self)
@@ -96,7 +96,7 @@ final class Redirects: ReplySource {
     private func readTarget(_ reader: ReplyReader) throws(ReplyReader.ProtocolError) {
         while let reply = try reader.next() {
             guard let entry = atTarget.popFirst() else {
-                throw ReplyReader.ProtocolError(description: "it answered what was not asked")
+                throw ReplyReader.ProtocolError(description: "it sent an unexpected reply")
             }
             entry?.reply = reply
         }

@@ -64,7 +64,10 @@ final class SentinelLookup: Lookup {
         } else if named.count + failures.count == all {
             let reasons = failures.map(\.reason) + named.map { "one names \($0.primary.endpoint)" }
             let reason = "\(needed) of its \(all) Sentinels must name the primary (\(reasons.joined(separator: "; ")))"
-            finish.take()?(.failure(LinkFailure(reason, failures.first?.kind ?? .notReady)))
+            // A minority that denies this client does not keep it out.
+            let isDenied = failures.count { $0.kind == .denied } > all - needed
+            let kind = isDenied ? .denied : failures.first { $0.kind != .denied }?.kind ?? .notReady
+            finish.take()?(.failure(LinkFailure(reason, kind)))
         }
     }
 
@@ -101,13 +104,14 @@ final class SentinelLookup: Lookup {
         let reason =
             switch reply {
             case .null: "it knows no primary with the name '\(name.printable)'"
-            case .error(let text) where text.hasPrefix("ERR unknown"): "it is no Sentinel; for a server, write redis://"
+            case .error(let text) where text.hasPrefix("ERR unknown"):
+                "it is not a Sentinel; for a server, write redis://"
             case .error(let text) where text.hasPrefix("NOAUTH") || text.hasPrefix("WRONGPASS"):
                 "it needs another password; give it in the URL as ?sentinel-password=…"
             case .error(let text): text
-            default: "its reply is no address"
+            default: "its reply is not an address"
             }
-        return .failure(LinkFailure("\(sentinel): \(reason)", .turnedAway))
+        return .failure(LinkFailure("\(sentinel): \(reason)", reply.turnsAway ? .turnedAway : .denied))
     }
 
     /// The message is `NAME OLD-HOST OLD-PORT NEW-HOST NEW-PORT`.

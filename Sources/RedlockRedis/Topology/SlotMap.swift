@@ -18,9 +18,11 @@ struct SlotMap {
 
     /// - Parameter sender: The member that was asked.
     init(_ reply: Reply, from sender: NodeAddress.Endpoint) throws(LinkFailure) {
-        if case .error(let text) = reply { throw LinkFailure("\(sender): CLUSTER SLOTS: \(text)", .turnedAway) }
+        if case .error(let text) = reply {
+            throw LinkFailure("\(sender): CLUSTER SLOTS: \(text)", reply.isDenial ? .denied : .turnedAway)
+        }
         guard case .list(let entries) = reply else {
-            throw LinkFailure("\(sender): the reply to CLUSTER SLOTS is no list", .turnedAway)
+            throw LinkFailure("\(sender): the reply to CLUSTER SLOTS is not a list", .turnedAway)
         }
         var all = Set<Member>()
         for entry in entries {

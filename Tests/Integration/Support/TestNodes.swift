@@ -33,7 +33,7 @@ enum Store: CaseIterable, Sendable, CustomTestStringConvertible {
     static let links = allCases
 
     #if Etcd
-    /// etcd ends locks by whole seconds, from 5 s on, and always keeps its writes.
+    /// etcd expires locks in whole seconds, from 5 s on, and always keeps its writes.
     static let linksButEtcd = links.filter { $0 != .etcd }
     #else
     static let linksButEtcd = links

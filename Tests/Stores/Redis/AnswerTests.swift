@@ -49,7 +49,7 @@ import Testing
     }
 
     private func held(_ time: Int64, _ ahead: Int64) -> Reply {
-        .list([.text("held"), .integer(time), .text(""), .integer(ahead)])
+        .list([.text("held"), .integer(time), .text(StoredValue.readers), .integer(ahead)])
     }
 
     private typealias SharedHolder = (Command.Operation, Reply, Vote)

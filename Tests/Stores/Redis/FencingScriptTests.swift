@@ -160,10 +160,10 @@ import Testing
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("100"))
         // A key without a TTL, or one that is not a string, also counts as another client's.
         cluster.nodes[0].command("SET", "k", "foreign")
-        #expect(acquire(cluster, 200) == .refused(remaining: .forever))
+        #expect(acquire(cluster, 200) == .refused(remaining: .forever, owner: .foreign))
         cluster.nodes[0].command("DEL", "k")
         cluster.nodes[0].command("RPUSH", "k", "x")
-        #expect(acquire(cluster, 200) == .refused(remaining: .forever))
+        #expect(acquire(cluster, 200) == .refused(remaining: .forever, owner: .foreign))
         cluster.nodes[0].command("DEL", "k")
         #expect(run(cluster, .verb(.raise(to: 300))) == .missing)
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("100"))

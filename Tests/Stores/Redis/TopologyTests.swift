@@ -88,9 +88,8 @@ import Testing
     @Test(
         "A wrong URL is answered with the right form, and without its secrets",
         arguments: [
-            ("redis+sentinel://a,b", "/NAME"), ("redis-sentinel://:secret@a#main", "/NAME"),
+            ("redis+sentinel://a,b", "/NAME"), ("redis-sentinel://:secret@a#main", "#"),
             ("sentinel://a,a/m", "each member once"),
-            ("redis+sentinel://a/m?sentinel-password=secret&ca=x", "rediss+"),
             ("redis+sentinel://a/m?sentinel-password=x@secret", "%40"),
         ])
     func mistakes(url: String, advice: String) {

@@ -35,9 +35,9 @@ struct NodeMemory: Sendable {
     private(set) var sharedLoss = DataLoss()
     /// The ID of the record that this client has tried to store last.
     var proposedID: UInt64?
-    /// Whether the node has refused that record. Holders cannot reclaim either then, so the quarantine begins anew at every probe,
-    /// until one finds a valid record.
-    var refusesWrites = false
+    /// The error with which the node has refused that record. Holders cannot reclaim either then, so the quarantine begins anew at
+    /// every probe, until one finds a valid record.
+    var writeError: String?
 
     func recoveryEnd(_ policy: Policy) -> Instant { loss.noticedAt + policy.times.recovery }
 
@@ -77,12 +77,12 @@ struct NodeMemory: Sendable {
 
         guard let (record, age) = facts.validRecord(context.policy) else {
             let cause = isNew ? facts.causeOfLoss(wasKnown: before != nil) : loss.cause
-            if isNew || refusesWrites { noticeLoss(cause, askedAt: askedAt, at: context.now) }
+            if isNew || writeError != nil { noticeLoss(cause, askedAt: askedAt, at: context.now) }
             return facts.clock.map {
                 NodeRecord(incarnation: facts.incarnation, id: 0, cause: loss.cause, noticedAt: $0)
             }
         }
-        refusesWrites = false
+        writeError = nil
         sharedLoss = DataLoss(cause: record.cause, noticedAt: askedAt - age)
         let noticedAt = context.now - age
         if isNew, before != nil {

@@ -23,6 +23,7 @@ extension NodeSession {
     func grantsFrom(for workload: Workload, at context: borrowing Context) -> Instant {
         guard alias == nil else { return .distantFuture }
         let end = max(memory.loss.quarantineEnd(for: workload, context.policy), distrust?.until ?? .distantPast)
+        if context.now < end, memory.writeError != nil { return .distantFuture }
         guard let expectedBack else { return end }
         return context.now < expectedBack ? max(end, expectedBack) : .distantFuture
     }
@@ -40,6 +41,7 @@ extension NodeSession {
     func doubt(about order: Order, sentAt: Instant, at now: Instant, _ policy: Policy) -> Vote.Failure? {
         if let alias { return .sameServer(as: alias.first) }
         if sentAt < memory.loss.quarantineEnd(for: order.workload, policy), !order.isRenewal {
+            if let error = memory.writeError { return .errorReply(error) }
             return quarantine(for: order.workload, at: sentAt, policy).map { .quarantined($0, at: now) }
         }
         guard let distrust, now < distrust.until else { return nil }
@@ -103,7 +105,7 @@ extension NodeSession {
     /// Takes the error with which the node has answered the command from ``observe(_:isHandshake:askedAt:_:)``.
     mutating func recordRefused(_ text: String, isDenied: Bool, _ batch: inout Batch) {
         // A user that may not write the record may still write locks.
-        memory.refusesWrites = !isDenied
+        memory.writeError = isDenied ? nil : text
         warn(.facts, .unverified(node: node, "cannot store the key \(NodeRecord.name) (\(text))"), &batch)
     }
 

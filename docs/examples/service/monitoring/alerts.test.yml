@@ -115,7 +115,7 @@ tests:
   - name: extensions and votes that fail for minutes
     interval: 1m
     input_series:
-      - {series: 'redlock_events_total{kind="notExtended"}', values: "0+1x20"}
+      - {series: 'redlock_events_total{kind="renewalFailed"}', values: "0+1x20"}
       - {series: 'redlock_votes_total{node="a:6379", vote="timedOut"}', values: "0+3x20"}
       - {series: 'redlock_votes_total{node="a:6379", vote="granted"}', values: "0+3x20"}
       - {series: 'redlock_votes_total{node="b:6379", vote="heldByAnother"}', values: "0+3x20"}
@@ -124,9 +124,9 @@ tests:
       - eval_time: 10m
         alertname: RedlockLeasesAtRisk
         exp_alerts:
-          - exp_labels: {severity: ticket, kind: notExtended}
+          - exp_labels: {severity: ticket, kind: renewalFailed}
             exp_annotations:
-              summary: "Event notExtended for minutes: extensions fail, or spare nodes are missing"
+              summary: "Event renewalFailed for minutes: extensions fail, or spare nodes are missing"
       - eval_time: 10m
         alertname: RedlockVotesFail
         exp_alerts:

@@ -53,7 +53,7 @@ groups:
         labels: {severity: ticket}
         annotations: {summary: "Event {{ $labels.kind }}: run redlock doctor"}
       - alert: RedlockLeasesAtRisk
-        expr: increase(redlock_events_total{kind=~"notExtended|atRisk"}[5m]) > 0
+        expr: increase(redlock_events_total{kind=~"renewalFailed|atRisk"}[5m]) > 0
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "Event {{ $labels.kind }} for minutes: extensions fail, or spare nodes are missing"}
