@@ -40,24 +40,24 @@ package struct AdminRequest: Sendable {
 struct AdminRequests: Sendable {
     private var open: [(id: AdminRequestID, endsAtQuorum: Bool, nodes: [AdminRequest.Answers])] = []
 
-    mutating func begin(_ adminRequest: AdminRequest, _ id: AdminRequestID, _ nodes: inout Nodes, _ batch: inout Batch)
-    {
+    mutating func begin(_ adminRequest: AdminRequest, _ id: AdminRequestID, effects: inout Effects) {
         precondition(!open.contains { $0.id == id }, "an admin request has a name of its own")
         precondition(!adminRequest.commands.isEmpty, "an admin request without a question has no end")
-        let unanswered = AdminRequest.Answers(at: batch.now, missing: adminRequest.commands.count)
-        open.append((id, adminRequest.endsAtQuorum, Array(repeating: unanswered, count: nodes.all.count)))
-        var failures: [(node: Int, failure: Vote.Failure)] = []
+        let unanswered = AdminRequest.Answers(at: effects.now, missing: adminRequest.commands.count)
+        open.append((id, adminRequest.endsAtQuorum, Array(repeating: unanswered, count: effects.nodes.all.count)))
+        var failures: [NodeFailure] = []
         for command in adminRequest.commands {
-            let sent = nodes.broadcast(command, to: adminRequest.nodes ?? nodes.all, purpose: .adminRequest(id), &batch)
-            failures += nodes.all.subtracting(sent.asked).map { node in
+            let sent = effects.nodes.broadcast(
+                command, to: adminRequest.nodes ?? effects.nodes.all, purpose: .adminRequest(id), &effects.batch)
+            failures += effects.nodes.all.subtracting(sent.asked).map { node in
                 sent.failed.first { $0.node == node } ?? (node, .unreachable("not connected"))
             }
         }
-        for (node, failure) in failures { count(.failed(failure), nil, of: node, id, &batch) }
+        for (node, failure) in failures { record(.failed(failure), answer: nil, from: node, id, &effects.batch) }
     }
 
     /// Counts an answer, or the failed vote in its place, and answers the caller after the last one.
-    mutating func count(_ vote: Vote, _ answer: Answer?, of node: Int, _ id: AdminRequestID, _ batch: inout Batch) {
+    mutating func record(_ vote: Vote, answer: Answer?, from node: Int, _ id: AdminRequestID, _ batch: inout Batch) {
         guard let index = open.firstIndex(where: { $0.id == id }), open[index].nodes[node].missing > 0 else { return }
         open[index].nodes[node].missing -= 1
         open[index].nodes[node].at = batch.now

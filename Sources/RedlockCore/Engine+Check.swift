@@ -47,26 +47,26 @@ extension Engine {
     private func checkRequests(against census: Census) -> Invariant? {
         var (contenders, held) = (0, 0)
         for index in requests.locks.used {
-            let machine = requests.locks[index]
-            guard requests.locks.deadlines[index] == machine.deadline(policy) else { return .deadline }
-            guard !requests.backlog.isStale(machine), requests.backlog.hasRenewal(index) || !machine.hasUnsentRenewal
+            let lock = requests.locks[index]
+            guard requests.locks.deadlines[index] == lock.deadline(policy) else { return .deadline }
+            guard !requests.backlog.isStale(lock), requests.backlog.hasRenewal(index) || !lock.machine.hasUnsentRenewal
             else { return .backlog }
-            let standing = machine.adoption == nil ? machine.standing : nil
+            let standing = lock.adoption == nil ? lock.standing : nil
             guard standing == requests.waiting.standing(of: index) else { return .standing }
             if standing != nil { contenders += 1 }
-            if machine.isHeld { held += 1 }
+            if lock.machine.isHeld { held += 1 }
         }
         guard contenders == census.contenders else { return .contenders }
         return held == requests.locks.heldCount ? nil : .heldCount
     }
 }
 
-extension LockMachine {
+extension LockSession {
     /// A holder beside others leaves the head to the next request.
     fileprivate var standing: Standing? {
-        switch state {
-        case .queued: .queued
-        case .waiting, .acquiring: .asking
+        switch machine.state {
+        case .idle where [.queued, .overdue].contains(wait): .queued
+        case .idle, .acquiring: .asking
         case .held: request.mode.hasSharedHolders ? nil : .held
         case .lost, .releasing, .ended: nil
         }

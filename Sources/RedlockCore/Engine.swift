@@ -72,19 +72,21 @@ package struct Engine: Sendable {
         swap(&batch.directives, &directives)
         swap(&batch.finishedParts, &spareParts)
         batch.finishedParts.empty()
+        var effects = Effects(nodes: exchange(&nodes, with: Nodes(count: 0)), batch: batch)
         // Before the inputs, because they may answer commands from before a gain of the clock. Such answers say nothing
         // about the time after the gain.
         if let wall, shutdown != .done, policy.parameters.watchesClocks,
-            let gain = clocks.detectGain(wall: wall, at: batch.context)
+            let gain = clocks.detectGain(wall: wall, at: effects.batch.context)
         {
-            requests.doubt(gain: gain, &batch)
-            finishInput(&batch)
+            requests.recordClockGain(gain, effects: &effects)
+            finishInput(effects: &effects)
         }
         inputs.reverse()
-        while !inputs.isEmpty { handle(inputs.removeLast(), &batch) }
-        spareParts = batch.flushParts()
-        swap(&batch.context.generator, &generator)
-        swap(&batch.directives, &directives)
+        while !inputs.isEmpty { handle(inputs.removeLast(), effects: &effects) }
+        swap(&effects.nodes, &nodes)
+        spareParts = effects.batch.flushParts()
+        swap(&effects.batch.context.generator, &generator)
+        swap(&effects.batch.directives, &directives)
     }
 
     package mutating func handle(
@@ -99,126 +101,135 @@ package struct Engine: Sendable {
 // MARK: - Routing
 
 extension Engine {
-    private mutating func handle(_ input: Input, _ batch: inout Batch) {
-        guard shutdown != .done else { return answerUnserved(input, &batch) }
+    private mutating func handle(_ input: Input, effects: inout Effects) {
+        guard shutdown != .done else { return answerUnserved(input, effects: &effects) }
         switch input {
-        case .start: for node in nodes.all { nodes.connect(node, &batch) }
-        case .acquire(let lock, let request): requests.acquire(lock, request, &nodes, &batch)
-        case .adopt(let lock, let request, let adoption): requests.adopt(lock, request, adoption, &nodes, &batch)
+        case .start: for node in effects.nodes.all { effects.nodes.connect(node, &effects.batch) }
+        case .acquire(let lock, let request): requests.acquire(lock, request, effects: &effects)
+        case .adopt(let lock, let request, let adoption): requests.adopt(lock, request, adoption, effects: &effects)
         case .extend(let lock, let caller, let ttl):
-            if !requests.change(lock, { $0.extend(for: caller, ttl: ttl, &batch) }) { answerUnserved(input, &batch) }
+            if !requests.change(lock, { $0.extend(for: caller, ttl: ttl, effects: &effects) }) {
+                answerUnserved(input, effects: &effects)
+            }
         case .detach(let lock):
-            if !requests.change(lock, { $0.detach(&nodes, &batch) }) { answerUnserved(input, &batch) }
-        case .drop(let lock): requests.change(lock) { $0.drop(&nodes, &batch) }
-        case .beginWork(let lock): requests.change(lock) { $0.hold.hasWorked = true }
-        case .release(let lock): requests.release(lock, &nodes, &batch)
-        case .cancel(let lock): requests.cancel(lock, &nodes, &batch)
-        case .adminRequest(let id, let request): adminRequests.begin(request, id, &nodes, &batch)
+            if !requests.change(lock, { $0.detach(effects: &effects) }) { answerUnserved(input, effects: &effects) }
+        case .drop(let lock): requests.change(lock) { $0.drop(effects: &effects) }
+        case .beginWork(let lock): requests.change(lock) { $0.minimumHold.beginWork() }
+        case .release(let lock): requests.release(lock, effects: &effects)
+        case .cancel(let lock): requests.cancel(lock, effects: &effects)
+        case .adminRequest(let id, let request): adminRequests.begin(request, id, effects: &effects)
         case .connected(let node, let connection, let handshake):
-            nodes.connected(node, connection, handshake, isWanted: { requests.locks.wants($0) }, &batch)
-        case .complained(let node, let connection, let text): nodes.complained(node, connection, text)
+            effects.nodes.connected(node, connection, handshake, isWanted: { requests.locks.wants($0) }, &effects.batch)
+        case .complained(let node, let connection, let text): effects.nodes.complained(node, connection, text)
         case .disconnected(let node, let connection, let reason, let kind):
-            nodes.disconnected(node, connection, reason, kind, &batch)
+            effects.nodes.disconnected(node, connection, reason, kind, &effects.batch)
         case .answers(let node, let connection, let answers):
             for answer in answers where shutdown != .done {
-                route(answer, of: node, connection, &batch)
-                finishInput(&batch)
+                route(answer, of: node, connection, effects: &effects)
+                finishInput(effects: &effects)
             }
             return
-        case .pushed(let node, let connection, let push): nodes.pushed(node, connection, push, &batch)
-        case .timer(let heardUntil): timer(heardUntil: heardUntil, &batch)
-        case .shutdown: beginShutdown(&batch)
-        case .votesEnded: endShutdown(&batch)
+        case .pushed(let node, let connection, let push): effects.nodes.pushed(node, connection, push, &effects.batch)
+        case .timer(let heardUntil): handleTimer(heardUntil: heardUntil, effects: &effects)
+        case .shutdown: beginShutdown(effects: &effects)
+        case .votesEnded: endShutdown(effects: &effects)
         }
-        finishInput(&batch)
+        finishInput(effects: &effects)
     }
 
-    private mutating func route(_ answer: Answer, of node: Int, _ connection: ConnectionID, _ batch: inout Batch) {
+    private mutating func route(_ answer: Answer, of node: Int, _ connection: ConnectionID, effects: inout Effects) {
         guard
-            let (order, vote) = nodes.match(
-                answer, of: node, connection, isWanted: { requests.locks.wants($0) }, &batch)
+            let (order, vote) = effects.nodes.match(
+                answer, of: node, connection, isWanted: { requests.locks.wants($0) }, &effects.batch)
         else { return }
-        if case .adminRequest(let id) = order.purpose { return adminRequests.count(vote, answer, of: node, id, &batch) }
-        requests.count(vote, (order.command, answer), of: node, for: order.purpose, &nodes, &batch)
+        if case .adminRequest(let id) = order.purpose {
+            return adminRequests.record(vote, answer: answer, from: node, id, &effects.batch)
+        }
+        requests.record(vote, reply: (order.command.verb, answer), from: node, for: order.purpose, effects: &effects)
     }
 
-    private mutating func routeNews(_ batch: inout Batch) {
-        while let (node, news) = nodes.nextNews(&batch) {
+    private mutating func routeNews(effects: inout Effects) {
+        while let (node, news) = effects.nodes.nextNews(&effects.batch) {
             if case .failed(.adminRequest(let id), let failure) = news {
-                adminRequests.count(.failed(failure), nil, of: node, id, &batch)
+                adminRequests.record(.failed(failure), answer: nil, from: node, id, &effects.batch)
             } else {
-                requests.hear(news, of: node, &nodes, &batch)
+                requests.receive(news, of: node, effects: &effects)
             }
         }
     }
 
     /// Follows up one input, or one answer of many, so that a batch has the same effect as its parts one by one.
-    private mutating func finishInput(_ batch: inout Batch) {
-        if nodes.hasNews { routeNews(&batch) }
-        requests.settle(&nodes, &batch)
-        if shutdown == .draining, isDrained { awaitVotes(&batch) }
+    private mutating func finishInput(effects: inout Effects) {
+        if effects.nodes.hasNews { routeNews(effects: &effects) }
+        requests.settle(effects: &effects)
+        if shutdown == .draining, isDrained(effects.nodes) { awaitVotes(effects: &effects) }
     }
 
-    private mutating func timer(heardUntil: Instant, _ batch: inout Batch) {
-        for node in nodes.all {
-            var timer = nodes.timer(of: node, heardUntil: heardUntil)
-            while nodes.step(&timer, isHolding: requests.isHolding, &batch) { routeNews(&batch) }
-            requests.applyChanges(&nodes, &batch)
+    private mutating func handleTimer(heardUntil: Instant, effects: inout Effects) {
+        for node in effects.nodes.all {
+            var timer = effects.nodes.timer(of: node, heardUntil: heardUntil)
+            while effects.nodes.step(&timer, isHolding: requests.isHolding, &effects.batch) {
+                routeNews(effects: &effects)
+            }
+            requests.applyChanges(effects: &effects)
         }
-        nodes.subscriptionsTimer(&batch)
-        routeNews(&batch)
-        requests.timer(&nodes, &batch)
+        effects.nodes.subscriptionsTimer(&effects.batch)
+        routeNews(effects: &effects)
+        requests.handleTimer(effects: &effects)
     }
 }
 
 // MARK: - Shutdown
 
 extension Engine {
-    private mutating func beginShutdown(_ batch: inout Batch) {
+    private mutating func beginShutdown(effects: inout Effects) {
         guard shutdown == .no else { return }
         shutdown = .draining
-        batch.isShuttingDown = true
-        requests.shutDown(&nodes, &batch)
-        nodes.hurryProbes(at: batch.context)
-        for node in nodes.all { nodes.stopListening(node, &batch) }
+        effects.batch.isShuttingDown = true
+        requests.shutDown(effects: &effects)
+        effects.nodes.hurryProbes(at: effects.batch.context)
+        for node in effects.nodes.all { effects.nodes.stopListening(node, &effects.batch) }
     }
 
     /// Whether only votes in flight are left. That moment comes: a lease lasts until its holder releases it or its validity is over, and
     /// no release is awaited on more than two connections, or for longer than a TTL if it keeps a key.
-    private var isDrained: Bool { requests.locks.count == 0 && !nodes.awaitsReleases(policy) }
-
-    /// A quorum has decided each release, but the slower nodes would keep their keys if the connections were closed now.
-    private mutating func awaitVotes(_ batch: inout Batch) {
-        nodes.dropQueued()
-        routeNews(&batch)
-        shutdown = .awaitingVotes
-        batch.directives.append(.awaitVotes)
+    private func isDrained(_ nodes: borrowing Nodes) -> Bool {
+        requests.locks.count == 0 && !nodes.awaitsReleases(policy)
     }
 
-    private mutating func endShutdown(_ batch: inout Batch) {
+    /// A quorum has decided each release, but the slower nodes would keep their keys if the connections were closed now.
+    private mutating func awaitVotes(effects: inout Effects) {
+        effects.nodes.dropQueued()
+        routeNews(effects: &effects)
+        shutdown = .awaitingVotes
+        effects.batch.directives.append(.awaitVotes)
+    }
+
+    private mutating func endShutdown(effects: inout Effects) {
         // A release that has timed out meanwhile may have to be awaited for longer.
-        guard isDrained else { return shutdown = .draining }
-        for node in nodes.all { nodes.close(node, &batch) }
-        routeNews(&batch)
+        guard isDrained(effects.nodes) else { return shutdown = .draining }
+        for node in effects.nodes.all { effects.nodes.close(node, &effects.batch) }
+        routeNews(effects: &effects)
         shutdown = .done
-        _ = batch.flushParts()
-        batch.directives.append(.closed)
+        _ = effects.batch.flushParts()
+        effects.batch.directives.append(.closed)
     }
 
     /// Answers an input for a request that is over, or after the shutdown, so that no caller waits forever.
-    private mutating func answerUnserved(_ input: Input, _ batch: inout Batch) {
+    private mutating func answerUnserved(_ input: Input, effects: inout Effects) {
         switch input {
         case .acquire(let lock, _), .adopt(let lock, _, _):
             requests.giveBack(lock)
-            let votes = [Vote](repeating: .failed(.unreachable("shut down")), count: nodes.all.count)
-            batch.answer(.refused(lock, Refusal(reason: .shutDown, attempts: 0, votes: votes)))
+            let votes = [Vote](repeating: .failed(.unreachable("shut down")), count: effects.nodes.all.count)
+            effects.answer(.refused(lock, Refusal(reason: .shutDown, attempts: 0, votes: votes)))
         case .extend(let lock, let caller, _):
             let refusal = ExtensionRefusal(reason: .released, votes: [])
-            batch.answer(.notExtended(lock, refusal, callers: [caller]))
+            effects.answer(.notExtended(lock, refusal, callers: [caller]))
         case .detach(let lock):
-            batch.answer(.detached(lock, false))
+            effects.answer(.detached(lock, false))
         case .adminRequest(let id, _):
-            batch.answer(.adminAnswered(id, AdminRequests.answersAfterShutdown(nodes: nodes.all.count, at: batch.now)))
+            effects.answer(
+                .adminAnswered(id, AdminRequests.answersAfterShutdown(nodes: effects.nodes.all.count, at: effects.now)))
         case .start, .drop, .release, .beginWork, .cancel, .connected, .complained, .disconnected, .answers,
             .pushed,
             .timer, .shutdown, .votesEnded:
@@ -235,7 +246,7 @@ extension Engine {
     /// The owner ID of the request's current attempt; nil if the request is over or has not begun.
     package func ownerID(of lock: LockID) -> OwnerID? {
         requests.locks.index(of: lock).flatMap {
-            requests.locks[$0].attempt.number > 0 ? requests.locks[$0].attempt.ownerID : nil
+            requests.locks[$0].machine.attempt.number > 0 ? requests.locks[$0].machine.attempt.ownerID : nil
         }
     }
 
@@ -254,7 +265,8 @@ extension Engine {
         return Health(
             voting: voting, hasQuorum: quorum.isMet(by: voting),
             spare: policy.quorum.spare(among: voting.subtracting(quorum.recovering)),
-            leases: requests.locks.heldCount, waiting: requests.locks.used.count { requests.locks[$0].isUndecided },
+            leases: requests.locks.heldCount,
+            waiting: requests.locks.used.count { requests.locks[$0].machine.isUndecided },
             owedReleases: nodes.all.reduce(0) { $0 + nodes.owedReleases(of: $1) }, commands: nodes.commands)
     }
 

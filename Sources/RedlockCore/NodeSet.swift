@@ -53,3 +53,11 @@ extension NodeSet: Sequence {
     package func makeIterator() -> Iterator { Iterator(bits: bits) }
     package var underestimatedCount: Int { count }
 }
+
+extension NodeSet {
+    /// Whether the node is a member.
+    subscript(node: Int) -> Bool {
+        get { contains(node) }
+        set { if newValue { insert(node) } else { remove(node) } }
+    }
+}

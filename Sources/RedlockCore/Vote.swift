@@ -26,6 +26,7 @@ package enum Vote: Hashable, Sendable {
     /// Whether the node says that it does not have our key.
     var lacksKey: Bool { self == .missing || self == .heldByAnother }
 
+    package var isFailure: Bool { if case .failed = self { true } else { false } }
     package var isQuarantined: Bool { if case .failed(.quarantined) = self { true } else { false } }
 
     /// Why a node's vote does not count.
@@ -53,6 +54,8 @@ package enum Vote: Hashable, Sendable {
         case sameServer(as: Int)
     }
 }
+
+typealias NodeFailure = (node: Int, failure: Vote.Failure)
 
 /// The counted votes of one attempt or extension.
 ///

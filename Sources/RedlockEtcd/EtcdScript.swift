@@ -147,7 +147,7 @@ extension EtcdScript {
     /// Takes the key if it is free.
     private init(taking key: [UInt8], _ value: [UInt8], seconds: Int64, _ take: Verb.Acquisition) {
         let storeKey = EtcdKeys.lock(key)
-        let raise = take.number.map { [Self.raise(key, to: $0)] } ?? []
+        let raise = take.proposedToken.map { [Self.raise(key, to: $0)] } ?? []
         self.init(key: key, seconds: seconds) { context in
             EtcdRequest.transaction(
                 if: [EtcdRequest.isMissing(storeKey)], [EtcdRequest.put(storeKey, value, lease: context.lease)] + raise,

@@ -27,13 +27,13 @@ extension StoredKeys {
             set(entry(milliseconds), resources)
             return (.granted, .set(over: current))
         case .acquire(let milliseconds, let take):
-            return acquire(command, entry(milliseconds), resources, number: take.number, wall)
+            return acquire(command, entry(milliseconds), resources, number: take.proposedToken, wall)
         case .raise(let number):
             guard !isGone, !isForeign else {
                 return (isForeign ? .refused() : .missing, .nothing)
             }
             let answer = accept(number, resources, isFirstWrite: true)
-            return (answer, answer == .granted ? .numbered(owner: held(resources[0])) : .nothing)
+            return (answer, answer == .granted ? .fenced(proposedToken: owner: held(resources[0])) : .nothing)
         case .extend(let milliseconds):
             guard !isForeign else { return (.refused(), .nothing) }
             return isGone ? (.missing, .nothing) : prolong(entry(milliseconds), resources)

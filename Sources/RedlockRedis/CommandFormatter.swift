@@ -48,10 +48,10 @@ package struct CommandFormatter {
             addValue(command)
             add(["NX", "PX", String(milliseconds)])
         case .acquire(let milliseconds, let take):
-            add(Script.acquire, keys: names + queues + (take.number == nil ? [] : counters), for: command)
+            add(Script.acquire, keys: names + queues + (take.proposedToken == nil ? [] : counters), for: command)
             addRequest(command)
             let awaited = command.entry?.awaitedName.map { Int64($0) + 1 } ?? 0
-            add([milliseconds, awaited, take.number].compactMap { $0.map(String.init) })
+            add([milliseconds, awaited, take.proposedToken].compactMap { $0.map(String.init) })
         case .release(.nothing):
             add(Script.release, keys: names + queues, for: command)
             addRequest(command)

@@ -90,7 +90,7 @@ extension SQLScript {
         var statements: [SQLStatement] = [
             .acquire(key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true)
         ]
-        if let number = take.number { statements.append(.raise(key: key, ownerID: ownerID, number: number)) }
+        if let number = take.proposedToken { statements.append(.raise(key: key, ownerID: ownerID, number: number)) }
         let last = statements.count
         statements.append(.state(key: key))
         self.init(key, statements) { results in
@@ -100,7 +100,7 @@ extension SQLScript {
                 return .refused(
                     milliseconds: state?.milliseconds ?? Self.undecidedTime, owner: state?.owner ?? .anonymous)
             }
-            return take.number == nil || results[1].changed > 0
+            return take.proposedToken == nil || results[1].changed > 0
                 ? .granted : .tooLow(state?.number ?? Limits.highestFencingToken)
         }
         sequel = { results in

@@ -81,7 +81,7 @@ import Testing
     func proposal() {
         play(nodes: 3) { script in
             script.acquire(wallClock: 5_000)
-            #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000, .numbered(5_000)))])
+            #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000, .fenced(proposedToken: 5_000)))])
             script.reply(0...1, .granted)
             #expect(token(script.news()) == 5_000)
             script.reply(2, .granted)
@@ -164,7 +164,7 @@ import Testing
             script.reply(0, .missing)
             script.advance(by: .milliseconds(250))
             let numbers = script.operations(0).compactMap {
-                if case .verb(.acquire(_, .numbered(let number))) = $0 { number } else { nil }
+                if case .verb(.acquire(_, .fenced(let number))) = $0 { number } else { nil }
             }
             try #require(numbers.count == 2)
             #expect(numbers[1] - 5_000 == 203_000)
@@ -180,7 +180,7 @@ import Testing
     func wrongWallClock(wallClock: Int64, number: Int64) {
         play(nodes: 1) { script in
             script.acquire(wallClock: wallClock)
-            #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000, .numbered(number)))])
+            #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000, .fenced(proposedToken: number)))])
         }
     }
 
@@ -189,7 +189,9 @@ import Testing
         play(nodes: 1) { script in
             for expected in 7_000...7_003 as ClosedRange<Int64> {
                 let lock = script.acquire(wallClock: 7_000)
-                #expect(script.operations(0).last == .verb(.acquire(milliseconds: 10_000, .numbered(expected))))
+                #expect(
+                    script.operations(0).last == .verb(.acquire(milliseconds: 10_000, .fenced(proposedToken: expected)))
+                )
                 script.serve(0)
                 #expect(token(script.news()) == expected)
                 script.release(lock)
@@ -197,7 +199,7 @@ import Testing
                 _ = script.news()
             }
             script.acquire("other", wallClock: 7_000)
-            #expect(script.operations(0).last == .verb(.acquire(milliseconds: 10_000, .numbered(7_000))))
+            #expect(script.operations(0).last == .verb(.acquire(milliseconds: 10_000, .fenced(proposedToken: 7_000))))
         }
     }
 
@@ -280,7 +282,7 @@ import Testing
             script.acquire(wallClock: 5_000)
             script.reply(0...1, .tooLow(9_000))
             script.reply(2, .tooLow(9_500))
-            #expect(script.operations(2) == [.verb(.acquire(milliseconds: 10_000, .numbered(5_000)))])
+            #expect(script.operations(2) == [.verb(.acquire(milliseconds: 10_000, .fenced(proposedToken: 5_000)))])
             script.reply(0, .granted)
             // A quorum has the key, but one of its nodes has not accepted the number.
             for node in 0..<3 { #expect(script.operations(node).last == .verb(.raise(to: 9_501))) }
@@ -297,7 +299,7 @@ import Testing
             script.acquire(attempts: 1, wallClock: 5_000)
             var rounds: UInt32 = 0
             var highest: Int64 = 9_000
-            while case .verb(.acquire(_, .numbered))? = script.unanswered(0).first?.operation {
+            while case .verb(.acquire(_, .fenced))? = script.unanswered(0).first?.operation {
                 script.reply(0...2, .tooLow(highest))
             }
             while case .verb(.raise)? = script.unanswered(0).first?.operation, rounds < 100 {
@@ -347,7 +349,7 @@ import Testing
             for node in 0..<5 { script.serve(node) }
             _ = script.news()
             script.acquire(wallClock: 5_000)
-            #expect(script.operations(2).last == .verb(.acquire(milliseconds: 10_000, .numbered(5_001))))
+            #expect(script.operations(2).last == .verb(.acquire(milliseconds: 10_000, .fenced(proposedToken: 5_001))))
         }
     }
 
@@ -419,7 +421,7 @@ import Testing
             script.refuse(0...1, for: 1)
             script.reply(0...1, .missing)
             awaitAttempt(3)
-            let above = Verb.acquire(milliseconds: 10_000, .numbered(Limits.fencingProposal + excess + 1))
+            let above = Verb.acquire(milliseconds: 10_000, .fenced(proposedToken: Limits.fencingProposal + excess + 1))
             #expect((script.sent(0).last?.verb == above) == (excess == 0))
         }
     }
@@ -453,7 +455,8 @@ import Testing
             for node in [0, 1, 2, 0, 1, 2] { script.serve(node) }
             _ = script.news()
             script.acquire(wallClock: 5_000)
-            #expect(script.operations(0).last == .verb(.acquire(milliseconds: 10_000, .numbered(number + 2))))
+            #expect(
+                script.operations(0).last == .verb(.acquire(milliseconds: 10_000, .fenced(proposedToken: number + 2))))
             #expect(script.unanswered(0).count == 1 && script.unanswered(1).count == 1)
             script.reply(0, .tooLow(number + 4))
             script.reply(1, .granted)
@@ -538,7 +541,7 @@ import Testing
             #expect(script.news() == [])
             script.reply(0, .granted)
             for _ in 0..<50 where script.unanswered(0).isEmpty { script.advance(by: .milliseconds(10)) }
-            guard case .verb(.acquire(_, .numbered(let number)))? = script.unanswered(0).first?.operation else {
+            guard case .verb(.acquire(_, .fenced(let number)))? = script.unanswered(0).first?.operation else {
                 return script.complain("no other attempt")
             }
             #expect(number > 9_001)

@@ -185,13 +185,13 @@ import Testing
         play(nodes: 1) { script in
             let lock = script.acquire(mode: .permit(0, of: 256))
             script.reply(0, .granted)
-            let permit = script.machine(of: lock).request.mode
+            let permit = script.session(of: lock).request.mode
             script.release(lock)
             script.reply(0, .granted)
             let modes = (0..<2).map { _ in
                 let next = script.acquire(mode: .permit(0, of: 256))
                 script.reply(0, .granted)
-                return script.machine(of: next).request.mode
+                return script.session(of: next).request.mode
             }
             #expect(modes[0] == permit && modes[1] != permit)
         }

@@ -120,7 +120,7 @@ import Testing
     func firstSpread() {
         play(nodes: 1, narrow) { script in
             let times = ["a", "b"].map {
-                script.machine(of: hold($0, autoRenew: true, script)).hold.nextRenewal
+                script.machine(of: hold($0, autoRenew: true, script)).lease.nextRenewal
             }
             #expect(times[0] == script.now + .seconds(3) && times[1] != times[0])
         }
@@ -421,7 +421,7 @@ import Testing
     func spreading() {
         play(nodes: 1) { script in
             let locks = (0..<300).map { hold("\($0)", autoRenew: true, script) }
-            let instants = locks.map { script.machine(of: $0).hold.nextRenewal }
+            let instants = locks.map { script.machine(of: $0).lease.nextRenewal }
             let regular = script.now + .seconds(3)
             #expect(instants.prefix(Limits.inFlightLimit.lowerBound).allSatisfy { $0 == regular })
             #expect(instants.allSatisfy { script.now < $0 && $0 <= regular })

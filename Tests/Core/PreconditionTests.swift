@@ -70,12 +70,13 @@ import Testing
         all["a node set holds at most"] = { _ in _ = NodeSet(first: 16) }
         all["no number above the limit is remembered"] = { $0.counters.remember(.max, of: [1]) }
         all["one list or two"] = { _ in _ = Quorum(nodes: 1, lists: [NodeSet(0), NodeSet(0), NodeSet(0)]) }
-        all["cannot become"] = { $0.machine.become(.held) }
-        all["no owner ID before its first attempt"] = { _ = $0.machine.command(.release()) }
-        all["only a lease is released"] = { $0.machine.beginRelease(&$0.nodes, &$0.batch) }
-        all["only a lease is extended"] = {
-            $0.machine.extend(for: ExtensionID(number: 1), ttl: .seconds(1), &$0.batch)
+        all["cannot become"] = { $0.lock.machine.lose(.expired) }
+        all["no owner ID before its first attempt"] = { _ = $0.lock.command(.release()) }
+        all["only a lease is released"] = {
+            var effects = Effects(nodes: $0.nodes, batch: Batch(context: Context(now: $0.batch.now, policy: $0.policy)))
+            $0.lock.release(effects: &effects)
         }
+        all["only a lease is extended"] = { $0.lock.machine.renew(ttl: .seconds(1), for: [], at: $0.batch.context) }
         return all
     }
 }
@@ -87,8 +88,8 @@ private final class Parts {
     let connection = ConnectionID(number: 1)
     var tally = Tally(nodes: 1)
     var counters = FencingCounters()
-    var machine = LockMachine(
-        LockID(generation: 0, index: 0), AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture),
+    var lock = LockSession(
+        LockID(generation: 0, index: 0), request: AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture),
         at: Instant(nanoseconds: 0))
     var nodes = Nodes(count: 1)
     var waiting = Waiting()

@@ -126,7 +126,7 @@ struct QuarantineTests {
             script.connected(0)
             script.serve(1)
             script.serve(2)
-            #expect(script.machine(of: lock).hold.keys(on: 0) == nil)
+            #expect(script.session(of: lock).keys.key(on: 0) == nil)
         }
     }
 

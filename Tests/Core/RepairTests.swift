@@ -242,9 +242,9 @@ import Testing
             let lock = script.acquire()
             script.reply(0..<2, .granted)
             script.advance(by: .milliseconds(100))
-            #expect(script.machine(of: lock).hold.repairDeadline < .distantFuture)
+            #expect(script.session(of: lock).repairs.deadline(for: script.machine(of: lock).lease) < .distantFuture)
             script.reply(2, .granted)
-            #expect(script.machine(of: lock).hold.repairDeadline == .distantFuture)
+            #expect(script.session(of: lock).repairs.deadline(for: script.machine(of: lock).lease) == .distantFuture)
         }
     }
 
@@ -283,23 +283,25 @@ import Testing
     }
 
     /// A lease on nodes 0 and 1, which node 2 has refused.
-    private func bareHold(_ script: Script) -> Hold {
+    private func bareKeys(_ script: Script) -> ConfirmedKeys {
         let lock = script.acquire()
         script.reply(0..<2, .granted)
         script.reply(2, .refused())
-        return script.machine(of: lock).hold
+        return script.session(of: lock).keys
     }
 
     @Test("A quarantined node stays confirmed only if its key outlasts the quarantine")
     func distrustedNode() {
         play { script in
-            let hold = bareHold(script)
+            let keys = bareKeys(script)
             func isTakenBack(from node: Int, for time: Nanoseconds) -> Bool {
-                var hold = hold
-                return hold.distrust(node, .failed(.timedOut), endingBefore: script.now + time)
+                var keys = keys
+                return keys.remove(node, ifExpiringBy: script.now + time)
             }
-            #expect(isTakenBack(from: 0, for: hold.ttl))
-            #expect(!isTakenBack(from: 0, for: hold.ttl - Nanoseconds(1)) && !isTakenBack(from: 2, for: hold.ttl))
+            #expect(isTakenBack(from: 0, for: keys.latest.ttl))
+            #expect(
+                !isTakenBack(from: 0, for: keys.latest.ttl - Nanoseconds(1))
+                    && !isTakenBack(from: 2, for: keys.latest.ttl))
         }
     }
 
@@ -309,12 +311,12 @@ import Testing
             let lock = script.hold()
             script.extend(lock)
             script.reply(0..<2, .granted)
-            #expect(script.machine(of: lock).hold.keys(on: 2) != nil)
+            #expect(script.session(of: lock).keys.key(on: 2) != nil)
             script.reply(2, .error("LOADING"))
-            #expect(script.machine(of: lock).hold.keys(on: 2) != nil)
+            #expect(script.session(of: lock).keys.key(on: 2) != nil)
             script.extend(lock)
             script.reply(2, .missing)
-            #expect(script.machine(of: lock).hold.keys(on: 2) == nil)
+            #expect(script.session(of: lock).keys.key(on: 2) == nil)
         }
     }
 

@@ -36,9 +36,9 @@ import Testing
     @Test("A lease may be extended only before its end")
     func extensionLimit() {
         let end = Instant(nanoseconds: 1_000)
-        #expect(Rules.mayExtend(validUntil: end, now: end - Nanoseconds(1)))
-        #expect(!Rules.mayExtend(validUntil: end, now: end))
-        #expect(!Rules.mayExtend(validUntil: end, now: end + Nanoseconds(1)))
+        #expect(Rules.isValid(until: end, at: end - Nanoseconds(1)))
+        #expect(!Rules.isValid(until: end, at: end))
+        #expect(!Rules.isValid(until: end, at: end + Nanoseconds(1)))
     }
 
 }

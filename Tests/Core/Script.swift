@@ -134,7 +134,8 @@ final class Script {
     var isClosed: Bool { closedCount > 0 }
     var context: Context { Context(now: now, policy: engine.policy) }
 
-    func machine(of lock: LockID) -> LockMachine { engine.requests.locks[Int(lock.index)] }
+    func machine(of lock: LockID) -> LockMachine { session(of: lock).machine }
+    func session(of lock: LockID) -> LockSession { engine.requests.locks[Int(lock.index)] }
 
     func complain(_ what: String) {
         Issue.record("\(what) (seed \(seed), at \(now.nanoseconds) ns)", sourceLocation: location)
@@ -501,7 +502,7 @@ extension Script {
             guard held == nil else { return .refused() }
             nodes[node].keys[command.key] = (command.ownerID, now + .milliseconds(milliseconds))
             return .granted
-        case .acquire(let milliseconds, .numbered(let number)):
+        case .acquire(let milliseconds, .fenced(let number)):
             if let held {
                 return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp, owner: held.ownerID)
             }
@@ -749,7 +750,7 @@ extension Script {
             if isForgotten { accounts[lock]!.released += 1 }
         case .stepsDown(let lock):
             steppingDown.append(lock)
-            if !machine(of: lock).request.stepsDown { complain("a step down, although no request has asked for that") }
+            if !session(of: lock).request.stepsDown { complain("a step down, although no request has asked for that") }
         case .adminAnswered(let id, let answers):
             if adminRequests[Int(id.number)] != nil { complain("an admin request is answered twice") }
             if answers.count != nodes.count { complain("an admin request of \(answers.count) nodes") }

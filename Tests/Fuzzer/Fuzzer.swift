@@ -82,7 +82,9 @@ private func readWire(_ bytes: [UInt8]) {
     let reader = ReplyReader()
     try? bytes.withUnsafeBytes { try reader.feed($0) }
     while let reply = try? reader.next() {
-        for verb in [Verb.acquire(milliseconds: 1, .contended), .acquire(milliseconds: 1, .numbered(1)), .release()] {
+        for verb in [
+            Verb.acquire(milliseconds: 1, .contended), .acquire(milliseconds: 1, .fenced(proposedToken: 1)), .release(),
+        ] {
             _ = Answer(reply, to: verb).vote
         }
         _ = Answer([reply], to: .clock)

@@ -87,7 +87,8 @@ struct MemoryTests {
         var generator: any RandomNumberGenerator = Randomness(seed: 1, .engine)
         for (resource, milliseconds) in [(0, 9_000), (1, 3_000)] as [(Int, Int64)] {
             var command = Command(
-                .verb(.acquire(milliseconds: milliseconds, .numbered(5))), key: SimulatedNode.key(of: resource),
+                .verb(.acquire(milliseconds: milliseconds, .fenced(proposedToken: 5))),
+                key: SimulatedNode.key(of: resource),
                 ownerID: OwnerID(using: &generator))
             command.scriptMode = .source
             _ = node.execute(command, attempt: 0, connection: 0, at: 0)

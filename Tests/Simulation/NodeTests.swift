@@ -28,7 +28,7 @@ struct NodeTests {
         var node = SimulatedNode(clock: Clock(reading: 0), resources: 1)
         var generator: any RandomNumberGenerator = Randomness(seed: 1, .engine)
         var command = Command(
-            .verb(.acquire(milliseconds: 60_000, .numbered(7))), key: SimulatedNode.key(of: 0),
+            .verb(.acquire(milliseconds: 60_000, .fenced(proposedToken: 7))), key: SimulatedNode.key(of: 0),
             ownerID: OwnerID(using: &generator))
         command.scriptMode = .source
         #expect(node.execute(command, attempt: 0, connection: 0, at: 0).answer == .granted)

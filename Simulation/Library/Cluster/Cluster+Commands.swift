@@ -122,7 +122,7 @@ extension Cluster {
             }
         case .set(let over): return command.isExtension ? .created : .set(over: over?.attempt)
         case .raised(let entry): return .raised(of: entry.attempt)
-        case .numbered(let owner): return .numbered(owner: owner?.attempt)
+        case .fenced(let owner): return .fenced(proposedToken: owner: owner?.attempt)
         case .deleted(let entry): return .deleted(of: entry.attempt)
         case .left: return .left
         // The checker does not look at keys that have several holders.
@@ -185,7 +185,7 @@ extension Command {
     var words: String {
         switch verb {
         case .acquire(let milliseconds, .plain): "SET NX PX \(milliseconds)"
-        case .acquire(let milliseconds, .numbered(let number)): "SET NX PX \(milliseconds), fencing token \(number)"
+        case .acquire(let milliseconds, .fenced(let number)): "SET NX PX \(milliseconds), fencing token \(number)"
         case .acquire(let milliseconds, .contended): "contend \(milliseconds)"
         case .raise(let number): "raise the fencing counter to \(number)"
         case .extend(let milliseconds): "extend \(milliseconds)"

@@ -1,14 +1,14 @@
-/// One request for a lock, from its arrival until its caller has the last answer.
+/// The Redlock algorithm for one lock, as a state machine.
 ///
-/// This file has the states and the timer. The steps are in Acquire.swift, Renew.swift and Release.swift, and each keeps its data in a
-/// value of its own. The machine plans its attempts and renewals, and ``Requests`` decides when they may be sent.
+///     idle ⇄ acquiring → held → (lost) → releasing → ended
+///
+/// Each mutating method is an event, and returns the action that the caller must carry out. The machine sends nothing and reads no
+/// clock. Only this file changes its state, and only ``decideAttempt(by:at:)`` and ``decideRenewal(at:)`` give validity. Every other
+/// event can at most take validity away.
 struct LockMachine: Sendable {
     enum State: Hashable, Sendable {
-        /// It has not asked the nodes yet. `isOverdue`: its wait is over, but its answer is not known yet.
-        case queued(isOverdue: Bool)
-        /// It will ask the nodes at this instant at the latest.
-        case waiting(until: Instant)
-        /// An attempt is being voted on.
+        /// Before the first attempt, and between two.
+        case idle
         case acquiring
         case held
         /// The holder has been told to stop. Its keys stay until it releases them.
@@ -16,117 +16,266 @@ struct LockMachine: Sendable {
         case releasing
         case ended
 
-        func leads(to next: State) -> Bool {
+        fileprivate func leads(to next: State) -> Bool {
             switch (self, next) {
-            case (.queued, .queued), (.queued, .waiting), (.queued, .acquiring), (.queued, .ended): true
-            case (.waiting, .waiting), (.waiting, .acquiring), (.waiting, .ended): true
-            case (.acquiring, .held), (.acquiring, .waiting), (.acquiring, .ended): true
-            case (.held, .lost), (.held, .releasing), (.held, .ended), (.lost, .releasing), (.releasing, .ended): true
+            case (.idle, .acquiring), (.idle, .idle), (.acquiring, .idle), (.acquiring, .held): true
+            case (.held, .lost), (.held, .releasing), (.lost, .releasing): true
+            case (.idle, .ended), (.held, .ended), (.releasing, .ended): true
             default: false
             }
         }
     }
 
-    let id: LockID
-    let requestedAt: Instant
-    var request: AcquireRequest
-    private(set) var state = State.queued(isOverdue: false)
-    /// The last attempt. Its number is 0 before the first.
-    var attempt = Attempt()
-    /// The lease. It has a meaning only if ``hasHold``.
-    var hold = Hold()
-    var release = Release()
-    var interruption = Interruption()
-    /// Nil until the request meets the nodes' wait queues.
-    var queue: QueueState?
-    /// Nil unless the request takes over the lease of another process.
-    var adoption: Adoption?
+    let terms: LockTerms
+    private(set) var state = State.idle
+    /// The last attempt. It stays after its decision, because late votes still show which nodes have the key.
+    private(set) var attempt = Attempt()
+    /// The lease. It has a meaning only if ``hasLease``.
+    private(set) var lease = Hold()
+    private(set) var release = Release()
 
-    init(_ id: LockID, _ request: AcquireRequest, at now: Instant) {
-        (self.id, self.request, requestedAt) = (id, request, now)
-    }
-
-    mutating func become(_ next: State) {
-        precondition(state.leads(to: next), "a request that is \(state) cannot become \(next)")
-        state = next
-    }
+    init(_ terms: LockTerms) { self.terms = terms }
 
     var isAcquiring: Bool { state == .acquiring }
     var isHeld: Bool { state == .held }
-
     /// Whether the caller has neither a lease nor a refusal yet.
-    var isUndecided: Bool {
-        switch state {
-        case .queued, .waiting, .acquiring: true
-        case .held, .lost, .releasing, .ended: false
-        }
-    }
-
-    var hasHold: Bool { !isUndecided && state != .ended }
+    var isUndecided: Bool { state == .idle || isAcquiring }
+    var hasLease: Bool { !isUndecided && state != .ended }
+    var canRelease: Bool { state.leads(to: .releasing) }
 
     /// Whether the holder may rely on the lease.
-    func isValid(at now: Instant) -> Bool { isHeld && now < hold.validUntil }
+    func isValid(at now: Instant) -> Bool { isHeld && Rules.isValid(until: lease.validUntil, at: now) }
 
-    /// The command for a verb, with the key and the owner ID of the last attempt.
-    func command(_ verb: Verb) -> Command {
-        precondition(attempt.number > 0, "a request has no owner ID before its first attempt")
-        return Command(.verb(verb), key: request.key, ownerID: attempt.ownerID, mode: request.mode)
-    }
-
-    /// Whether a command of this request is still of use, after it has waited for a connection.
-    func wants(_ purpose: Purpose) -> Bool {
-        switch purpose {
-        case .attempt(_, let number): number == attempt.number && (isAcquiring || isHeld)
-        case .raise(_, let number, let round): wants(.attempt(id, number: number)) && round == attempt.fencing?.raises
-        // Also if that round was won without the node, which may then become one more confirmed node.
-        case .extend(_, let round): isHeld && (round == hold.renewal?.number || round == hold.keysRound)
-        case .repair: false
-        case .release, .adminRequest, .none: true
-        }
+    private mutating func become(_ next: State) {
+        precondition(state.leads(to: next), "a lock that is \(state) cannot become \(next)")
+        state = next
     }
 }
 
-// MARK: - Time
+// MARK: - Acquire
 
 extension LockMachine {
-    /// When something is due next.
-    func deadline(_ policy: Policy) -> Instant {
+    enum AttemptAction: Sendable {
+        case wait
+        /// Offer a higher fencing token to these nodes.
+        case raise(Raise)
+        /// The lock is held. Give the caller its lease.
+        case grant
+        /// No quorum can grant any more. Call ``abortAttempt()``, now or when more votes have shown the reason.
+        case noQuorum
+        /// A quorum has granted too late. Call ``abortAttempt()``.
+        case expired
+    }
+
+    /// Starts the time of an attempt. Afterwards, send `SET key ownerID NX PX ttl` to all nodes.
+    mutating func beginAttempt(as ownerID: OwnerID, proposedToken: Int64? = nil, at context: borrowing Context) {
+        become(.acquiring)
+        attempt = Attempt(
+            number: attempt.number + 1, ownerID: ownerID, start: context.now, askedAt: context.now,
+            tally: Tally(nodes: context.parameters.nodes), fencing: proposedToken.map { Fencing(proposing: $0) })
+    }
+
+    /// When the attempt has expired unless it is won.
+    func attemptDeadline(_ policy: Policy) -> Instant { terms.attemptEnd(start: attempt.start, policy: policy) }
+
+    /// Notes the nodes that were sent a command which sets the key. They all get the release.
+    mutating func recordSent(to nodes: NodeSet) { attempt.asked = attempt.asked.union(nodes) }
+
+    /// Counts a node's vote on the attempt.
+    mutating func recordVote(_ vote: Vote, from node: Int, quorum: GrantQuorum, at context: borrowing Context)
+        -> AttemptAction
+    {
+        attempt.record(vote, from: node, policy: context.policy)
+        guard isAcquiring else { return .wait }
+        if let raise = attempt.offerRaisedToken(to: node) { return .raise(raise) }
+        return decideAttempt(by: quorum, at: context)
+    }
+
+    /// Counts a node's vote on the last raise.
+    mutating func recordRaiseVote(_ vote: Vote, from node: Int, quorum: GrantQuorum, at context: borrowing Context)
+        -> AttemptAction
+    {
+        attempt.record(vote, from: node, policy: context.policy)
+        return isAcquiring ? decideAttempt(by: quorum, at: context) : .wait
+    }
+
+    /// Counts nodes that could not be asked, or whose grants are taken back. They come together, so that a refusal names them all.
+    mutating func recordFailures(_ failures: [NodeFailure], quorum: GrantQuorum, at context: borrowing Context)
+        -> AttemptAction
+    {
+        for (node, failure) in failures { attempt.record(.failed(failure), from: node, policy: context.policy) }
+        return decideAttempt(by: quorum, at: context)
+    }
+
+    /// Notes the fencing counter that a node has reported. Returns whether it is plausible; if not, the node's vote has failed.
+    mutating func recordCounter(_ counter: Int64, from node: Int, policy: Policy) -> Bool {
+        attempt.fencing?.recordCounter(counter, from: node, policy: policy) ?? true
+    }
+
+    /// Decides as soon as the missing votes cannot change the outcome.
+    private mutating func decideAttempt(by quorum: GrantQuorum, at context: borrowing Context) -> AttemptAction {
+        guard attempt.isWon(quorum) else {
+            if attempt.isLost(quorum) { return .noQuorum }
+            return attempt.raiseToken(quorum: context.policy.quorum).map { .raise($0) } ?? .wait
+        }
+        guard context.now < attemptDeadline(context.policy) else { return .expired }
+        become(.held)
+        let validUntil = terms.validUntil(start: attempt.start, policy: context.policy)
+        lease = Hold(terms, start: attempt.start, wonAt: context.now, validUntil: validUntil)
+        return .grant
+    }
+
+    /// Gives up the last attempt. Returns the nodes on which to release its key.
+    mutating func abortAttempt() -> NodeSet {
+        become(.idle)
+        return attempt.asked
+    }
+}
+
+// MARK: - Renew
+
+extension LockMachine {
+    /// After `renewed` and `failed`, call ``beginPendingRenewal(at:)``.
+    enum RenewalAction: Sendable {
+        case wait
+        /// The lease is valid for longer.
+        case renewed(Renewal)
+        /// The lease keeps its validity, and an automatic renewal is retried.
+        case failed(Renewal, ExtensionRefusal.Reason)
+        /// Tell the holder to stop.
+        case lost(Renewal, Loss.Reason)
+    }
+
+    enum TimerAction: Sendable {
+        case none
+        /// Tell the holder to stop.
+        case lost(Loss.Reason)
+    }
+
+    /// When a held lock needs ``handleLeaseTimer(at:)``.
+    func leaseDeadline(_ policy: Policy) -> Instant { min(lease.lossInstant(policy), lease.renewalDeadline) }
+
+    /// Ends a lease whose time is up, or begins the renewal that is due.
+    mutating func handleLeaseTimer(at context: borrowing Context) -> TimerAction {
+        if let reason = lease.dueLoss(at: context) {
+            lose(reason)
+            return .lost(reason)
+        }
+        if lease.renewalDeadline <= context.now { lease.beginDueRenewal(at: context) }
+        return .none
+    }
+
+    /// Asks for a renewal beside the regular ones. Returns why it is refused; nil if it has begun, or follows the one under way.
+    @discardableResult
+    mutating func renew(ttl: Nanoseconds, for callers: [ExtensionID], at context: borrowing Context) -> ExtensionRefusal
+        .Reason?
+    {
         switch state {
-        case .queued(let isOverdue): isOverdue ? .distantFuture : request.deadline
-        case .waiting(let until): until
-        case .acquiring: request.attemptEnd(start: attempt.start, policy)
-        case .held: min(hold.lossInstant(policy), hold.renewalDeadline, hold.repairDeadline, hold.riskDeadline(policy))
-        case .lost: release.beginsAtEnd ? hold.validUntil : .distantFuture
-        case .releasing: release.keeping?.nextTry ?? .distantFuture
-        case .ended: .distantFuture
+        case .held where isValid(at: context.now):
+            lease.requestRenewal(ttl: ttl, callers: callers, at: context)
+            return nil
+        case .held, .lost(.expired): return .expired
+        case .lost: return .lost
+        case .releasing, .ended: return .released
+        case .idle, .acquiring: preconditionFailure("only a lease is extended")
         }
     }
 
-    /// Does what is due at the ``deadline(_:)``, unless the request waits for its next attempt.
-    mutating func timer(_ nodes: inout Nodes, _ batch: inout Batch) -> Outcome? {
-        switch state {
-        case .acquiring: return fail(.expired, &nodes, &batch)
-        case .held:
-            if let reason = hold.dueLoss(at: batch.context) {
-                lose(reason, &batch)
-            } else if hold.renewalDeadline <= batch.now {
-                hold.beginDueRenewal(at: batch.context)
-            } else {
-                repairIfDue(&nodes, &batch)
-            }
-        case .lost: beginRelease(&nodes, &batch)
-        case .releasing: repeatKeeping(&nodes, &batch)
-        case .queued, .waiting, .ended: break
-        }
-        return nil
+    /// Whether a renewal has begun, and waits for ``takeRenewalToSend(at:)``.
+    var hasUnsentRenewal: Bool { isHeld && lease.renewal?.isSent == false }
+
+    /// Returns the renewal to send to all nodes now; nil if the lease has lapsed meanwhile, which its timer reports.
+    mutating func takeRenewalToSend(at now: Instant) -> Renewal? {
+        lease.markRenewalSent(at: now)
+        return isValid(at: now) ? lease.renewal : nil
     }
 
-    /// Refuses a request that waits, or tells its holder to stop. A lease that nobody may ever release is not renewed any more, so that
-    /// the shutdown ends. Its keys stay until the validity is over, because its work may still go on.
-    mutating func shutDown(ahead: Refusal.Ahead?, _ nodes: inout Nodes, _ batch: inout Batch) {
-        abandon(.shutDown, ahead: ahead, &nodes, &batch)
-        release.beginsAtEnd = true
-        guard isHeld else { return }
-        if request.isScoped { batch.answer(.stepsDown(id)) } else { lose(.shutDown, &batch) }
+    mutating func recordRenewalVote(_ vote: Vote, from node: Int, round: UInt32, at context: inout Context)
+        -> RenewalAction
+    {
+        guard round == lease.renewal?.round else { return .wait }
+        lease.renewal?.tally.record(vote, of: node)
+        return decideRenewal(at: &context)
     }
+
+    /// Counts the nodes that could not be asked.
+    mutating func recordRenewalFailures(_ failures: [NodeFailure], at context: inout Context) -> RenewalAction {
+        for (node, failure) in failures { lease.renewal?.tally.record(.failed(failure), of: node) }
+        return decideRenewal(at: &context)
+    }
+
+    private mutating func decideRenewal(at context: inout Context) -> RenewalAction {
+        guard let renewal = lease.renewal, let outcome = renewal.outcome(context.policy.quorum) else { return .wait }
+        lease.renewal = nil
+        switch outcome {
+        case .won where isValid(at: context.now):
+            lease.recordSuccess(of: renewal, policy: context.policy)
+            return .renewed(renewal)
+        case .won:
+            lease.planRetry(at: &context)
+            return .failed(renewal, .expired)
+        case .keyGone:
+            lose(.taken)
+            return .lost(renewal, .taken)
+        case .noQuorum where lease.clockGain?.exceedsValidity == true:
+            lose(.clockGained)
+            return .lost(renewal, .clockGained)
+        case .noQuorum:
+            // A gain of the clock has been subtracted from the validity, so the rest is certain.
+            lease.clockGain = nil
+            lease.planRetry(at: &context)
+            return .failed(renewal, .notExtended)
+        }
+    }
+
+    /// Begins the renewal that was asked for while the last one was under way.
+    mutating func beginPendingRenewal(at context: borrowing Context) { lease.beginPendingRenewal(at: context) }
+
+    /// Makes the next regular renewal earlier.
+    mutating func advanceRenewal(to instant: Instant) { lease.nextRenewal = min(instant, lease.nextRenewal) }
+
+    /// Plans one more renewal, even for a lease that is not renewed regularly.
+    mutating func planExtraRenewal(at instant: Instant) { lease.extraRenewal = instant }
+
+    /// Drops the renewals of a lease that has ended. Returns the callers that wait for them.
+    mutating func cancelRenewals() -> [ExtensionID] { lease.cancelRenewals() }
+
+    /// Counts time that this machine's clock may have missed; see ``ClockGain``.
+    ///
+    /// - Returns: Until when the holder may rely on the lease meanwhile; nil if there is no valid lease.
+    mutating func recordClockGain(_ gain: Nanoseconds, at context: borrowing Context) -> Instant? {
+        if isAcquiring { attempt.start = attempt.start - gain }
+        return isValid(at: context.now) ? lease.subtract(gain, at: context) : nil
+    }
+
+    /// Ends the lease. The keys stay until the release, because the holder's work may go on until the end of validity.
+    mutating func lose(_ reason: Loss.Reason) { become(.lost(reason)) }
+}
+
+// MARK: - Release
+
+extension LockMachine {
+    enum ReleaseAction: Sendable {
+        case wait
+        /// More votes can change nothing that the holder has to know. Call ``end()``.
+        case finish
+    }
+
+    /// Returns the nodes on which to delete the key.
+    mutating func beginRelease() -> NodeSet {
+        release = Release(followsLoss: !isHeld)
+        become(.releasing)
+        return attempt.asked
+    }
+
+    /// - Parameter wasUnprotected: Whether the node lacked our key, and could have granted the lock to another client.
+    @discardableResult
+    mutating func recordReleaseVote(_ vote: Vote, from node: Int, wasUnprotected: Bool, policy: Policy) -> ReleaseAction
+    {
+        release.record(vote, from: node, wasUnprotected: wasUnprotected)
+        return release.isDecided(policy) ? .finish : .wait
+    }
+
+    /// Forgets the lock. Keys that were not released expire.
+    mutating func end() { become(.ended) }
 }

@@ -16,10 +16,11 @@
 /// A holder that is paused can outlive any lease. **Fencing** (Fencing.swift) gives each lease a rising number, by which the protected
 /// resource refuses a late write.
 ///
-/// A ``LockMachine`` takes one request through these steps. It reads no clock and no socket: a ``Batch`` brings the time and takes the
-/// answers, and ``Nodes`` sends the commands, which RedlockRedis/CommandFormatter.swift spells out.
+/// ``LockMachine`` takes one lock through these steps: events go in, and actions come out. A ``Context`` brings the time, random numbers
+/// and the settings (``Policy``). A ``Tally`` has the votes of one round, as sets of nodes.
 /// The other folders add to this, and none of them grants a lock:
 ///
+/// - Requests: ``LockSession`` feeds the machine, and carries out its actions.
 /// - Nodes: connections, and in Trust, which votes count. A node that may have lost locks is in quarantine.
 /// - Lease: how a holder keeps its keys, and learns early that it is losing them.
 /// - Waiting and Load: when the next attempt begins.

@@ -6,199 +6,160 @@
 
 /// One round that asks all nodes to raise the expiry.
 struct Renewal: Sendable {
-    let number: UInt32
-    var start: Instant
+    enum Outcome {
+        case won
+        /// A quorum lacks our key, so another client may have the lock.
+        case keyGone
+        case noQuorum
+    }
+
+    /// Counted from 1. Round 0 is the attempt.
+    let round: UInt32
+    fileprivate(set) var isSent = false
+    fileprivate(set) var start: Instant
     let ttl: Nanoseconds
-    var tally: Tally
     /// The calls of `extend` that wait for it.
     let callers: [ExtensionID]
-    var isSent = false
+    var tally: Tally
+
+    /// Nil while the missing votes can change it.
+    func outcome(_ quorum: Quorum) -> Outcome? {
+        if quorum.isMet(by: tally.granted) { return .won }
+        if quorum.isMetInOneList(by: tally.refused) { return .keyGone }
+        let mayShowKeyGone = quorum.isMetInOneList(by: tally.refused.union(tally.pending))
+        return quorum.isOutOfReach(without: tally.declined) && !mayShowKeyGone ? .noQuorum : nil
+    }
 }
 
 extension Rules {
     /// The time between two regular renewals: a third of the TTL, and 5 s at most.
     package static func renewalInterval(ttl: Nanoseconds) -> Nanoseconds { min(ttl / 3, Limits.renewalInterval) }
 
-    /// The time of which the pauses between retries and repairs are fractions: the TTL, but no more than three renewal intervals.
+    /// The TTL, but 15 s at most. The pauses before retries are fractions of it, so that they stay short for a long TTL.
     static func retryScale(ttl: Nanoseconds) -> Nanoseconds { min(ttl, Limits.renewalInterval * 3) }
 }
 
-extension Hold {
+/// A lease: until when it is valid, and when it is renewed.
+struct Hold: Sendable {
+    private(set) var ttl = Nanoseconds.zero
+    /// When the winning attempt began, and when it was won.
+    private(set) var start = Instant.distantPast
+    private(set) var wonAt = Instant.distantPast
+    private(set) var validUntil = Instant.distantPast
+    /// The validity never goes beyond this.
+    private(set) var maximumHoldEnd = Instant.distantPast
+    /// When the keys of a quorum expire, if all clocks run at the same rate.
+    private var keysExpireAt = Instant.distantPast
+
+    /// The renewal that is under way.
+    var renewal: Renewal?
+    /// What was asked for meanwhile. These callers share the next renewal.
+    private var pending: (ttl: Nanoseconds, callers: [ExtensionID])?
+    var nextRenewal = Instant.distantFuture
+    var extraRenewal = Instant.distantFuture
+    var clockGain: ClockGain?
+    private var autoRenew = false
+    /// Whether the last renewal has failed.
+    private(set) var isFailing = false
+    private var rounds: UInt32 = 0
+
+    /// No lease.
+    init() {}
+
+    init(_ terms: LockTerms, start: Instant, wonAt: Instant, validUntil: Instant) {
+        ttl = terms.ttl
+        autoRenew = terms.autoRenew
+        self.start = start
+        self.wonAt = wonAt
+        self.validUntil = validUntil
+        maximumHoldEnd = terms.maximumHoldEnd(from: start)
+        keysExpireAt = start + ttl
+        nextRenewal = regularRenewal(after: start)
+    }
+
     /// When the next renewal begins; never while one is under way.
-    var renewalDeadline: Instant { renewal == nil ? min(nextRenewal, nextReclaim) : .distantFuture }
+    var renewalDeadline: Instant { renewal == nil ? min(nextRenewal, extraRenewal) : .distantFuture }
 
     /// Whether it is renewed regularly, and has not reached the maximum hold.
-    var wantsRenewal: Bool { autoRenew && validUntil < end }
+    var wantsRenewal: Bool { autoRenew && validUntil < maximumHoldEnd }
 
-    func regularRenewal(after start: Instant) -> Instant {
+    private func regularRenewal(after start: Instant) -> Instant {
         wantsRenewal ? start + Rules.renewalInterval(ttl: ttl) : .distantFuture
     }
 
+    /// The TTL of a renewal that only checks the keys. It does not prolong a lease that its holder wants to expire.
+    func extraRenewalTTL(at now: Instant) -> Nanoseconds { max(keysExpireAt - now, autoRenew ? ttl : .zero) }
+
+    // MARK: Beginning a renewal
+
     mutating func beginDueRenewal(at context: borrowing Context) {
-        let isReclaim = exchange(&nextReclaim, with: .distantFuture) < .distantFuture
-        beginRenewal(ttl: isReclaim ? unplannedTTL(at: context.now) : ttl, callers: [], at: context)
+        let isExtra = extraRenewal < .distantFuture
+        extraRenewal = .distantFuture
+        beginRenewal(ttl: isExtra ? extraRenewalTTL(at: context.now) : ttl, callers: [], at: context)
     }
 
     /// Begins a renewal, or plans it for the end of the one under way.
-    mutating func renew(ttl: Nanoseconds, callers: [ExtensionID], at context: borrowing Context) {
-        guard renewal != nil else { return beginRenewal(ttl: ttl, callers: callers, at: context) }
-        queued = (max(queued?.ttl ?? ttl, ttl), (queued?.callers ?? []) + callers)
+    mutating func requestRenewal(ttl: Nanoseconds, callers: [ExtensionID], at context: borrowing Context) {
+        let earlier = pending ?? (ttl, [])
+        pending = (ttl: max(earlier.ttl, ttl), callers: earlier.callers + callers)
+        if renewal == nil { beginPendingRenewal(at: context) }
     }
 
-    mutating func beginRenewal(ttl: Nanoseconds, callers: [ExtensionID], at context: borrowing Context) {
+    mutating func beginPendingRenewal(at context: borrowing Context) {
+        if let (ttl, callers) = pending.take() { beginRenewal(ttl: ttl, callers: callers, at: context) }
+    }
+
+    private mutating func beginRenewal(ttl: Nanoseconds, callers: [ExtensionID], at context: borrowing Context) {
         precondition(renewal == nil, "one renewal is under way at a time")
         rounds += 1
         renewal = Renewal(
-            number: rounds, start: context.now, ttl: ttl, tally: Tally(nodes: context.parameters.nodes),
-            callers: callers)
+            round: rounds, start: context.now, ttl: ttl, callers: callers, tally: Tally(nodes: context.parameters.nodes)
+        )
     }
 
-    /// Ends the renewal under way and the planned one. Returns their callers.
-    mutating func cancelRenewals() -> [ExtensionID] { (renewal.take()?.callers ?? []) + (queued.take()?.callers ?? []) }
+    mutating func markRenewalSent(at now: Instant) {
+        // Nothing was sent before, so a regular renewal may count from now. The TTL of any other was meant from its start.
+        if autoRenew, renewal?.ttl == ttl, renewal?.callers == [] { renewal?.start = now }
+        renewal?.isSent = true
+    }
 
-    fileprivate mutating func win(_ round: Renewal, at context: inout Context) {
-        let reached = Rules.validUntil(start: round.start, ttl: round.ttl, drift: context.policy.drift(of: round.ttl))
+    // MARK: Ending a renewal
+
+    mutating func recordSuccess(of renewal: Renewal, policy: Policy) {
+        let reached = Rules.validUntil(start: renewal.start, ttl: renewal.ttl, drift: policy.drift(of: renewal.ttl))
         // A TTL that is shorter than what is left shortens nothing, here as on the nodes.
-        validUntil = min(max(validUntil, reached), end)
-        (isFailing, doubt) = (false, nil)
-        confirm(by: round, at: &context)
+        validUntil = min(max(validUntil, reached), maximumHoldEnd)
+        keysExpireAt = max(keysExpireAt, renewal.start + renewal.ttl)
+        isFailing = false
+        clockGain = nil
         // An extension by a shorter TTL must not put off the regular renewal, because the keys end as much earlier.
-        nextRenewal = regularRenewal(after: min(round.start, keys.until - ttl))
+        nextRenewal = regularRenewal(after: min(renewal.start, keysExpireAt - ttl))
     }
 
-    fileprivate mutating func fail(_ round: Renewal, at context: inout Context) {
-        keepVotes(of: round)
+    mutating func planRetry(at context: inout Context) {
         isFailing = true
+        guard autoRenew else { return }
         // Soon and at random, so that many tries fit before the end of validity.
         let pause = Rules.retryScale(ttl: ttl) / 20
-        nextRenewal =
-            autoRenew ? context.now + pause + Nanoseconds(upTo: pause, random: context.random()) : .distantFuture
-    }
-}
-
-extension LockMachine {
-    /// Whether a renewal has begun, and waits for ``sendRenewal(_:_:)``.
-    var hasUnsentRenewal: Bool { isHeld && hold.renewal?.isSent == false }
-
-    /// Renews the lease for a caller, so that it is valid for `ttl` from now.
-    mutating func extend(for caller: ExtensionID, ttl: Nanoseconds, _ batch: inout Batch) {
-        switch state {
-        case .held where Rules.mayExtend(validUntil: hold.validUntil, now: batch.now):
-            hold.renew(ttl: ttl, callers: [caller], at: batch.context)
-        case .held, .lost(.expired): refuse([caller], .expired, &batch)
-        case .lost: refuse([caller], .lost, &batch)
-        case .releasing, .ended: refuse([caller], .released, &batch)
-        case .queued, .waiting, .acquiring: preconditionFailure("only a lease is extended")
-        }
+        nextRenewal = context.now + pause + Nanoseconds(upTo: pause, random: context.random())
     }
 
-    mutating func sendRenewal(_ nodes: inout Nodes, _ batch: inout Batch) {
-        guard var round = hold.renewal else { return }
-        // Nothing was sent yet, so a regular renewal may count from now. The TTL of any other was meant from its start.
-        if hold.autoRenew, round.ttl == hold.ttl, round.callers.isEmpty { round.start = batch.now }
-        round.isSent = true
-        hold.renewal = round
-        // If the lease has lapsed meanwhile, its timer is due and reports the loss.
-        guard Rules.mayExtend(validUntil: hold.validUntil, now: batch.now) else { return }
-        let command = command(.extend(milliseconds: round.ttl.millisecondsRoundedUp))
-        let failed = nodes.broadcast(command, to: nodes.all, purpose: .extend(id, round: round.number), &batch).failed
-        for (node, failure) in failed {
-            batch.report(.vote(id, node: node, .failed(failure)))
-            hold.renewal?.tally.record(.failed(failure), of: node)
-        }
-        if !failed.isEmpty { decideRenewal(&batch) }
+    /// Ends the renewal under way and the pending one. Returns their callers.
+    mutating func cancelRenewals() -> [ExtensionID] {
+        (renewal.take()?.callers ?? []) + (pending.take()?.callers ?? [])
     }
 
-    mutating func countRenewal(_ vote: Vote, of node: Int, round: UInt32, _ nodes: inout Nodes, _ batch: inout Batch) {
-        let sign = keySign(vote, of: node, nodes, at: batch.context)
-        if isHeld {
-            hold.record(vote, of: node, round: round, at: &batch.context)
-            if round == hold.renewal?.number { decideRenewal(&batch) }
-        }
-        if let sign { follow(sign, of: node, round: round, &nodes, &batch) }
-    }
-
-    /// Decides as soon as the missing votes cannot change the outcome.
-    private mutating func decideRenewal(_ batch: inout Batch) {
-        guard let round = hold.renewal else { return }
-        let (tally, quorum) = (round.tally, batch.policy.quorum)
-        if quorum.isMet(by: tally.granted) {
-            guard Rules.mayExtend(validUntil: hold.validUntil, now: batch.now) else {
-                return fail(round, .expired, &batch)
-            }
-            hold.renewal = nil
-            hold.win(round, at: &batch.context)
-            batch.report(.extended(id, validUntil: hold.validUntil, votes: tally.votes))
-            batch.answer(.extended(id, validUntil: hold.validUntil, callers: round.callers))
-            beginQueuedRenewal(at: batch.context)
-        } else if quorum.isMetInOneList(by: tally.refused) {
-            // A quorum lacks our key, so another client may have the lock.
-            lose(by: round, .taken, &batch)
-        } else if quorum.isOutOfReach(without: tally.declined) {
-            // The renewal has failed, but the missing votes may still show that the lock is gone.
-            guard !quorum.isMetInOneList(by: tally.refused.union(tally.pending)) else { return }
-            guard hold.doubt?.isOver != true else { return lose(by: round, .clockGained, &batch) }
-            // The gain of the clock has been subtracted from the validity, so what is left of it is certain.
-            hold.doubt = nil
-            fail(round, .notExtended, &batch)
-        }
-    }
-
-    private mutating func fail(_ round: Renewal, _ reason: ExtensionRefusal.Reason, _ batch: inout Batch) {
-        hold.renewal = nil
-        hold.fail(round, at: &batch.context)
-        let refusal = extensionRefusal(reason, at: batch.context)
-        batch.report(.notExtended(id, refusal))
-        batch.answer(.notExtended(id, refusal, callers: round.callers))
-        beginQueuedRenewal(at: batch.context)
-    }
-
-    private mutating func beginQueuedRenewal(at context: borrowing Context) {
-        if let (ttl, callers) = hold.queued.take() { hold.beginRenewal(ttl: ttl, callers: callers, at: context) }
-    }
-}
-
-// MARK: - Loss
-
-extension LockMachine {
-    /// Tells the holder to stop. The keys stay until the release, because its work may go on until the end of validity.
-    @discardableResult
-    mutating func lose(_ reason: Loss.Reason, votes: [Vote]? = nil, _ batch: inout Batch) -> Loss {
-        become(.lost(reason))
-        var loss = Loss(
-            reason: reason, validUntil: hold.validUntil, votes: votes ?? hold.lastVotes, clockGain: hold.doubt?.gain)
-        explain(&loss, at: batch.context)
-        let held = batch.now - hold.wonAt
-        if reason != .shutDown { batch.report(.lost(id, loss, held: held)) }
-        batch.answer(.lost(id, loss))
-        // After the loss, because a caller runs as soon as it has its answer, and must not find a valid lease.
-        refuseExtensions(reason == .expired ? .expired : .lost, &batch)
-        return loss
-    }
-
-    private mutating func lose(by round: Renewal, _ reason: Loss.Reason, _ batch: inout Batch) {
-        hold.renewal = nil
-        hold.keepVotes(of: round)
-        let loss = lose(reason, &batch)
-        batch.answer(
-            .notExtended(
-                id, ExtensionRefusal(reason: .lost, votes: loss.votes, pause: loss.pause), callers: round.callers))
-    }
-
-    /// Answers the callers of extensions that will not be decided any more.
-    mutating func refuseExtensions(_ reason: ExtensionRefusal.Reason, _ batch: inout Batch) {
-        let callers = hold.cancelRenewals()
-        if !callers.isEmpty { refuse(callers, reason, &batch) }
-    }
-
-    private func refuse(_ callers: [ExtensionID], _ reason: ExtensionRefusal.Reason, _ batch: inout Batch) {
-        batch.answer(.notExtended(id, extensionRefusal(reason, at: batch.context), callers: callers))
-    }
-
-    private func extensionRefusal(_ reason: ExtensionRefusal.Reason, at context: borrowing Context) -> ExtensionRefusal
-    {
-        var refusal = ExtensionRefusal(reason: reason, votes: hold.lastVotes)
-        explain(&refusal, at: context)
-        return refusal
+    /// Subtracts a ``ClockGain``, and restarts the renewal, because votes from before the gain say nothing about the time after it.
+    /// Returns until when the holder may rely on the lease until that renewal is won.
+    mutating func subtract(_ gain: Nanoseconds, at context: borrowing Context) -> Instant {
+        var total = clockGain ?? ClockGain()
+        total.length = total.length + gain
+        if validUntil - context.now <= gain { total.exceedsValidity = true }
+        clockGain = total
+        let longestTTL = [renewal?.ttl, pending?.ttl].compactMap { $0 }.reduce(extraRenewalTTL(at: context.now), max)
+        beginRenewal(ttl: longestTTL, callers: cancelRenewals(), at: context)
+        guard !total.exceedsValidity else { return context.now }
+        validUntil = validUntil - gain
+        return validUntil
     }
 }

@@ -26,36 +26,52 @@ extension Rules {
         return quarantine - drift(of: quarantine, partsPerMillion: parameters.driftPartsPerMillion)
     }
 
-    /// Whether a lease may still be renewed. A lapsed lease is never brought back, because another client may have had the lock in
+    /// Only a valid lease is renewed. A lapsed lease is never brought back, because another client may have had the lock in
     /// between.
-    package static func mayExtend(validUntil: Instant, now: Instant) -> Bool { now < validUntil }
+    package static func isValid(until validUntil: Instant, at now: Instant) -> Bool { now < validUntil }
 }
 
-extension AcquireRequest {
+/// What the caller has asked for.
+struct LockTerms: Sendable {
+    let ttl: Nanoseconds
+    /// How long the lock may be held with all its renewals; nil for no limit.
+    let maximumHold: Nanoseconds?
+    let autoRenew: Bool
+
     /// The end of validity of the lease that an attempt wins. It is never after the end of the maximum hold.
-    func validUntil(start: Instant, _ policy: Policy) -> Instant {
-        min(Rules.validUntil(start: start, ttl: ttl, drift: policy.drift(of: ttl)), end(from: start))
+    func validUntil(start: Instant, policy: Policy) -> Instant {
+        min(Rules.validUntil(start: start, ttl: ttl, drift: policy.drift(of: ttl)), maximumHoldEnd(from: start))
     }
 
     /// When an attempt has failed if it is not won.
-    func attemptEnd(start: Instant, _ policy: Policy) -> Instant {
-        min(validUntil(start: start, policy), start + policy.longestAttempt)
+    func attemptEnd(start: Instant, policy: Policy) -> Instant {
+        min(validUntil(start: start, policy: policy), start + policy.longestAttempt)
     }
 
-    /// The end of the maximum hold.
-    func end(from start: Instant) -> Instant { maximumHold.map { start + $0 } ?? .distantFuture }
+    func maximumHoldEnd(from start: Instant) -> Instant { maximumHold.map { start + $0 } ?? .distantFuture }
 }
 
 extension Hold {
     /// When the lease is lost unless it is renewed. This is ahead of the end of validity, so that the holder can stop in time, but by
     /// no more than half of the TTL or of the maximum hold.
     func lossInstant(_ policy: Policy) -> Instant {
-        validUntil - min(policy.parameters.lossMargin ?? ttl / 10, min(ttl, end - start) / 2)
+        validUntil - min(policy.parameters.lossMargin ?? ttl / 10, min(ttl, maximumHoldEnd - start) / 2)
     }
 
     /// Why the time of the lease is up; nil if it is not.
     func dueLoss(at context: borrowing Context) -> Loss.Reason? {
         guard context.now >= lossInstant(context.policy) else { return nil }
-        return context.now >= validUntil ? .expired : validUntil == end ? .maximumHold : .notExtended
+        guard context.now < validUntil else { return .expired }
+        return validUntil == maximumHoldEnd ? .maximumHold : .notExtended
     }
+}
+
+/// Time that this machine's clock may have missed since a quorum last granted.
+///
+/// A virtual machine can be stopped together with its clock. It shows only when the wall clock is corrected, and gains on that clock.
+/// The rule: *count the gain as elapsed, and renew at once.* If no validity is left by that count, the holder must not rely on the
+/// lease until the renewal is won. A quorum that still has the key proves that nobody else has had the lock.
+struct ClockGain: Sendable {
+    var length = Nanoseconds.zero
+    var exceedsValidity = false
 }

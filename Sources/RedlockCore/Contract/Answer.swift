@@ -101,7 +101,7 @@ extension Answer {
         switch self {
         case .tooLow:
             switch operation {
-            case .verb(.acquire(_, .numbered)), .verb(.raise): true
+            case .verb(.acquire(_, .fenced)), .verb(.raise): true
             default: false
             }
         case .released: if case .verb(.release(.nothing)) = operation { true } else { false }

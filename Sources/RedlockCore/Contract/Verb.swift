@@ -1,6 +1,6 @@
 /// The five things that a lock asks of a node. Each is atomic on the node, and each may be answered with `failed`.
 package enum Verb: Hashable, Sendable {
-    /// Set the key if it is free. Answers: `granted`, `refused`, and with a number `tooLow`.
+    /// Set the key if it is free. Answers: `granted`, `refused`, and with a fencing token `tooLow`.
     case acquire(milliseconds: Int64, Acquisition = .plain)
     /// If the key holds our owner ID, raise its expiry to the TTL. Never lower it, and never set the key. Answers: `granted`,
     /// `refused`, `missing`.
@@ -20,10 +20,10 @@ package enum Verb: Hashable, Sendable {
         case plain
         /// It heeds the ``WaitQueue``, and a refusal says who has the key and for how long.
         case contended
-        /// The same. With a grant it accepts this fencing token, if that is higher than every number that it accepted.
-        case numbered(Int64)
+        /// The same. With a grant it accepts this fencing token, if that is higher than its counter.
+        case fenced(proposedToken: Int64)
 
-        package var number: Int64? { if case .numbered(let number) = self { number } else { nil } }
+        package var proposedToken: Int64? { if case .fenced(let token) = self { token } else { nil } }
     }
 }
 

@@ -36,24 +36,9 @@ struct ReleasedPermit: Sendable {
     }
 
     /// Returns it once, if it is a permit of this semaphore.
-    fileprivate mutating func take(for key: [UInt8], of count: UInt16) -> UInt16? {
+    mutating func take(for key: [UInt8], of count: UInt16) -> UInt16? {
         guard case .permit(let permit, of: count)? = last?.mode, last?.key == key else { return nil }
         last = nil
         return permit
-    }
-}
-
-extension LockMachine {
-    /// Chooses the permit that the next attempt asks for. Other kinds of lock have none.
-    mutating func choosePermit(_ released: inout ReleasedPermit, at context: inout Context) {
-        guard case .permit(let last, let count) = request.mode else { return }
-        let (obstacles, released) = (attempt.refusals.obstacles, released.take(for: request.key, of: count))
-        let random = context.random()
-        request.mode = .permit(
-            (attempt.number == 0 ? released : nil) ?? obstacles.freePermits.choose(of: count, random: random), of: count
-        )
-        let found = obstacles.haveQuorum(context.policy.quorum) ? [last] : []
-        attempt.refusals.obstacles.freePermits.held =
-            attempt.refusals.splits == 0 ? [] : obstacles.freePermits.held + found
     }
 }

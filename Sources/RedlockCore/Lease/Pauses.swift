@@ -55,49 +55,15 @@ struct Pauses: Sendable {
     }
 }
 
-// How a pause of this process explains an outcome. Decisions never depend on it.
-
-extension LockMachine {
+extension Context {
     /// The pauses since this instant, if they explain the end of a validity. The loss margin covers shorter delays.
-    private func longPauses(since instant: Instant, at context: borrowing Context) -> Pauses.Sum? {
-        let shortest = max(
-            Limits.shortestPause,
-            min(context.parameters.lossMargin ?? .forever, Rules.retryScale(ttl: request.ttl) / 10))
-        return context.pauses.sum(since: instant, atLeast: shortest)
+    func pauseExplainingExpiry(since instant: Instant, ttl: Nanoseconds) -> Pauses.Sum? {
+        let margin = min(parameters.lossMargin ?? .forever, Rules.retryScale(ttl: ttl) / 10)
+        return pauses.sum(since: instant, atLeast: max(Limits.shortestPause, margin))
     }
 
-    /// Their length, if they explain why a node did not answer in time.
-    private func pauseOfNodes(since instant: Instant, at context: borrowing Context) -> Nanoseconds? {
-        context.pauses.sum(since: instant, atLeast: max(Limits.shortestPause, context.parameters.nodeTimeout))?.length
-    }
-
-    func explain(_ loss: inout Loss, at context: borrowing Context) {
-        guard let pause = longPauses(since: hold.keys.start, at: context) else { return }
-        switch loss.reason {
-        case .expired, .notExtended: (loss.votes, loss.pause) = (hold.votes(since: pause.end), pause.length)
-        // Answers to commands that were sent before the pause do not depend on it.
-        case .taken: loss.pause = hold.lastAskedAt >= pause.end ? pause.length : nil
-        case .clockJumped, .keyGone, .notReclaimed, .clockGained, .maximumHold, .shutDown: break
-        }
-    }
-
-    func explain(_ risk: inout RiskReport, at context: borrowing Context) {
-        guard risk.risk == .notExtended, let pause = longPauses(since: hold.keys.start, at: context) else { return }
-        (risk.votes, risk.pause) = (hold.votes(since: pause.end), pause.length)
-    }
-
-    func explain(_ refusal: inout ExtensionRefusal, at context: borrowing Context) {
-        if refusal.reason == .notExtended { refusal.pause = pauseOfNodes(since: hold.lastAskedAt, at: context) }
-        guard refusal.reason == .expired || state == .lost(.notExtended),
-            let pause = longPauses(since: hold.keys.start, at: context)
-        else { return }
-        (refusal.votes, refusal.pause) = (hold.votes(since: pause.end), pause.length)
-    }
-
-    func explain(_ refusal: inout Refusal, at context: borrowing Context) {
-        if refusal.reason == .unavailable { refusal.pause = pauseOfNodes(since: attempt.start, at: context) }
-        guard refusal.reason == .expired, let pause = longPauses(since: attempt.start, at: context) else { return }
-        if attempt.askedAt < pause.end { refusal.votes = refusal.votes.map { _ in .pending } }
-        refusal.pause = pause.length
+    /// The length of the pauses since this instant, if they explain why nodes did not answer in time.
+    func pauseExplainingTimeouts(since instant: Instant) -> Nanoseconds? {
+        pauses.sum(since: instant, atLeast: max(Limits.shortestPause, parameters.nodeTimeout))?.length
     }
 }

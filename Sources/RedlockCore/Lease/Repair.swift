@@ -4,15 +4,56 @@
 /// that was won, set the key on the other nodes, for the time that the confirmed keys have left.* A repair is no vote, and none is sent
 /// while a renewal is under way or after one has failed. So it can never bring back a lock that may have been free in between.
 struct Repairs: Sendable {
-    /// Every node that a repair was sent to. The release goes there too.
-    var nodes = NodeSet()
-    /// Nodes that have the key again, but whose votes do not count.
-    var uncounted = NodeSet()
+    private var next = Instant.distantFuture
     /// How many repairs were sent since the last round.
-    fileprivate var count = 0
-    fileprivate var next = Instant.distantFuture
+    private var count = 0
+    /// Nodes that have the key again, but whose votes do not count.
+    private var uncounted = NodeSet()
 
-    mutating func beginRound() { (count, next) = (0, .distantFuture) }
+    func deadline(for lease: borrowing Hold) -> Instant {
+        lease.renewal == nil && !lease.isFailing ? next : .distantFuture
+    }
+
+    mutating func beginRound() {
+        count = 0
+        next = .distantFuture
+    }
+
+    /// Plans a repair as soon as it is known which nodes lack the key, unless one is planned already.
+    mutating func plan(for lease: borrowing Hold, keys: borrowing ConfirmedKeys, at context: inout Context) {
+        if keys.latest.nodes.count == context.parameters.nodes {
+            next = .distantFuture
+        } else if next == .distantFuture, count < Limits.repairsPerRound, keys.areSettled(for: lease) {
+            let delay = Rules.repairDelay(ttl: lease.ttl, repairs: count, random: context.random())
+            // By then the previous repair is answered, or has timed out.
+            next = context.now + (count == 0 ? delay : max(delay, context.parameters.nodeTimeout))
+        }
+    }
+
+    /// Returns where and for how long to set the key now, and plans the next repair.
+    mutating func takeDue(for lease: Hold, keys: ConfirmedKeys, at context: inout Context) -> (
+        nodes: NodeSet, milliseconds: Int64
+    )? {
+        guard deadline(for: lease) <= context.now else { return nil }
+        count += 1
+        next = .distantFuture
+        plan(for: lease, keys: keys, at: &context)
+        // Rounded down, so that the key lasts no longer than the others. It still outlasts the validity, which is 2 ms shorter.
+        let milliseconds = (keys.latest.expiry - context.now).count / 1_000_000
+        let lacking = NodeSet(first: context.parameters.nodes).subtracting(keys.latest.nodes).subtracting(uncounted)
+        return milliseconds > 0 ? (lacking, milliseconds) : nil
+    }
+
+    mutating func recordVote(_ vote: Vote, from node: Int) {
+        if vote.lacksKey { uncounted.remove(node) }
+    }
+
+    /// Takes the answer to a repair. Returns whether the node has the key now.
+    mutating func recordAnswer(_ vote: Vote, from node: Int) -> Bool {
+        if vote.isQuarantined { uncounted.insert(node) }
+        recordVote(vote, from: node)
+        return vote == .granted || uncounted.contains(node)
+    }
 }
 
 extension Rules {
@@ -22,44 +63,5 @@ extension Rules {
     package static func repairDelay(ttl: Nanoseconds, repairs: Int, random: UInt64) -> Nanoseconds {
         let half = retryScale(ttl: ttl) / 40 * (1 << Int64(min(repairs, 2)))
         return half + Nanoseconds(upTo: half, random: random)
-    }
-}
-
-extension Hold {
-    var repairDeadline: Instant { renewal == nil && !isFailing ? repairs.next : .distantFuture }
-
-    /// Plans a repair as soon as it is known which nodes lack the key, unless one is planned already.
-    mutating func planRepair(at context: inout Context) {
-        if keys.nodes.count == context.parameters.nodes {
-            repairs.next = .distantFuture
-        } else if repairs.next == .distantFuture, repairs.count < Limits.repairsPerRound, areNodesKnown {
-            let delay = Rules.repairDelay(ttl: ttl, repairs: repairs.count, random: context.random())
-            // By then the previous repair is answered, or has timed out.
-            repairs.next = context.now + (repairs.count == 0 ? delay : max(delay, context.parameters.nodeTimeout))
-        }
-    }
-}
-
-extension LockMachine {
-    mutating func repairIfDue(_ nodes: inout Nodes, _ batch: inout Batch) {
-        guard hold.repairDeadline <= batch.now else { return }
-        (hold.repairs.count, hold.repairs.next) = (hold.repairs.count + 1, .distantFuture)
-        hold.planRepair(at: &batch.context)
-        // Rounded down, so that the key lasts no longer than the others. It still outlasts the validity, which is 2 ms shorter.
-        let milliseconds = (hold.keys.until - batch.now).count / 1_000_000
-        guard milliseconds > 0 else { return }
-        let targets = nodes.all.subtracting(hold.keys.nodes).subtracting(hold.repairs.uncounted)
-        let purpose = Purpose.repair(id, round: hold.keysRound)
-        let asked = nodes.broadcast(command(.repair(milliseconds: milliseconds)), to: targets, purpose: purpose, &batch)
-            .asked
-        hold.repairs.nodes = hold.repairs.nodes.union(asked)
-    }
-
-    mutating func countRepair(_ vote: Vote, of node: Int, round: UInt32, _ batch: inout Batch) {
-        // After a later round, this key ends too early to count, and that round has asked the node itself.
-        guard isHeld, round == hold.keysRound else { return }
-        if case .failed(.quarantined) = vote { hold.repairs.uncounted.insert(node) }
-        hold.updateNode(node, by: vote, round: round, at: &batch.context)
-        if vote == .granted || hold.repairs.uncounted.contains(node) { batch.report(.repaired(id, node: node)) }
     }
 }

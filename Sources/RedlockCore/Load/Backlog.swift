@@ -37,7 +37,7 @@ struct Backlog: Sendable {
 
     /// Lets an attempt wait until the deadline of its request. Returns false, and ends the wait of a new request, if the attempts ahead
     /// of it will take longer.
-    mutating func addAttempt(of lock: inout LockMachine, _ nodes: borrowing Nodes, at context: borrowing Context)
+    mutating func addAttempt(of lock: inout LockSession, _ nodes: borrowing Nodes, at context: borrowing Context)
         -> Bool
     {
         let now = context.now
@@ -49,19 +49,19 @@ struct Backlog: Sendable {
             lock.request.deadline = min(lock.request.deadline, now)
             return false
         }
-        lock.become(.waiting(until: until))
+        lock.wait = .nextAttempt(at: until)
         attempts.set(Int(lock.id.index), to: lock.requestedAt)
         return true
     }
 
-    mutating func addRenewal(of lock: borrowing LockMachine, _ policy: Policy) {
-        renewals.set(Int(lock.id.index), to: lock.hold.lossInstant(policy))
+    mutating func addRenewal(of lock: borrowing LockSession, _ policy: Policy) {
+        renewals.set(Int(lock.id.index), to: lock.machine.lease.lossInstant(policy))
     }
 
     /// Whether a request is here, and has nothing to send any more.
-    func isStale(_ lock: borrowing LockMachine) -> Bool {
+    func isStale(_ lock: borrowing LockSession) -> Bool {
         let index = Int(lock.id.index)
-        return hasAttempt(index) ? !lock.isUndecided : hasRenewal(index) && !lock.hasUnsentRenewal
+        return hasAttempt(index) ? !lock.machine.isUndecided : hasRenewal(index) && !lock.machine.hasUnsentRenewal
     }
 
     mutating func remove(_ index: Int) {
@@ -75,9 +75,9 @@ struct Backlog: Sendable {
     mutating func admit(_ locks: borrowing LockTable, at context: borrowing Context) -> Admission {
         let (now, timeout) = (context.now, context.parameters.nodeTimeout)
         if let (due, index) = renewals.first {
-            let (lostAt, ttl) = (locks[index].hold.lossInstant(context.policy), locks[index].hold.ttl)
+            let (lostAt, ttl) = (locks[index].machine.lease.lossInstant(context.policy), locks[index].machine.lease.ttl)
             // Renewals are urgent after half of their time. So a process gets new leases only while half of its speed keeps the old ones.
-            let isUrgent = due - now < now - locks[index].hold.keys.start
+            let isUrgent = due - now < now - locks[index].keys.latest.start
             if attempts.count == 0 || isUrgent || !hasRenewedLast {
                 hasRenewedLast = true
                 // Under overload, the first lease is always about to be lost. If all capacity went to such leases, none would be kept.
@@ -103,24 +103,17 @@ struct Backlog: Sendable {
     }
 }
 
-extension Hold {
+extension Backlog {
     /// Moves the first renewal of one of many leases to an earlier instant. Otherwise leases that were acquired together would be
     /// renewed together for as long as they are held.
     ///
     /// - Parameter group: The leases of one group share an instant, and so a write. The next group has one that is far from all before.
-    mutating func staggerFirstRenewal(group: Int) {
+    static func staggerFirstRenewal(of machine: inout LockMachine, group: Int) {
+        let nextRenewal = machine.lease.nextRenewal
         guard nextRenewal < .distantFuture else { return }
-        let step = max(Rules.renewalInterval(ttl: ttl).count / Limits.extensionInstants, 1)
+        let step = max(Rules.renewalInterval(ttl: machine.lease.ttl).count / Limits.extensionInstants, 1)
         // 40 is near the golden section of the 63 earlier instants, and has no factor in common with 63.
         let earlier = Int64(group) * 40 % (Limits.extensionInstants - 1)
-        nextRenewal = min(Instant(nanoseconds: (nextRenewal.nanoseconds / step - earlier) * step), nextRenewal)
-    }
-}
-
-extension LockMachine {
-    /// Fails an attempt that gets no capacity in time. It asks no node.
-    mutating func failWithoutCapacity(_ nodes: inout Nodes, _ batch: inout Batch) -> Outcome? {
-        beginAttempt(as: OwnerID(using: &batch.context.generator), at: batch.context)
-        return count(nodes.failuresWithoutCapacity, &nodes, &batch)
+        machine.advanceRenewal(to: Instant(nanoseconds: (nextRenewal.nanoseconds / step - earlier) * step))
     }
 }

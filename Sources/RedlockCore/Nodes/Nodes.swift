@@ -3,8 +3,6 @@
 /// In: events of links, and commands to send. Out: votes and ``News``. It knows no request and no waiter, and is handed no
 /// other part. Its state is private to this file.
 struct Nodes: Sendable {
-    typealias Failure = (node: Int, failure: Vote.Failure)
-
     /// What the other parts must learn about a node.
     enum News: Sendable {
         /// A command gets no answer.
@@ -276,14 +274,14 @@ extension Nodes {
     @discardableResult
     mutating func broadcast(
         _ command: Command, to nodes: NodeSet, purpose: Purpose, for workload: Workload = .request, _ batch: inout Batch
-    ) -> (asked: NodeSet, failed: [Failure]) {
+    ) -> (asked: NodeSet, failed: [NodeFailure]) {
         broadcasts += 1
         let id = BroadcastID(number: broadcasts)
         let entry = NodeSession.Entry(command, purpose, id, for: workload, at: batch.context)
         let isVote = command.isVote
         var sent = NodeSet()
         var asked = NodeSet()
-        var failed: [Failure] = []
+        var failed: [NodeFailure] = []
         for node in nodes {
             if isVote, let sample = sessions[node].sampleIfDue(beforeExtension: command.isExtension, at: batch.context)
             {
@@ -423,7 +421,7 @@ extension Nodes {
     var firstDialsDeadline: Instant? { sessions.lazy.compactMap(\.firstDialDeadline).max() }
 
     /// The votes of an attempt or an extension that was never sent, because too few nodes had room.
-    var failuresWithoutCapacity: [Failure] { all.map { ($0, sessions[$0].failureWithoutCapacity) } }
+    var failuresWithoutCapacity: [NodeFailure] { all.map { ($0, sessions[$0].failureWithoutCapacity) } }
 }
 
 // MARK: - Connections

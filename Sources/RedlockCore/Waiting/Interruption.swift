@@ -11,10 +11,12 @@ struct Interruption: Sendable {
 
     var hasOccurred: Bool { end != .distantPast }
 
-    /// Takes a new estimate of the end, and moves the deadline by the difference: backwards if the nodes are back early.
-    fileprivate mutating func update(
-        end estimate: Instant, deadline: inout Instant, limit: Nanoseconds, at now: Instant
-    ) {
+    /// Estimates the end anew, and moves the request's deadline by the difference: backwards if the nodes are back early.
+    mutating func update(_ request: inout AcquireRequest, nodes: borrowing Nodes, at context: borrowing Context) {
+        let now = context.now
+        let deadline = request.deadline
+        let estimate = nodes.interruptionEnd(for: request.workload, at: context)
+        let limit = context.policy.longestInterruption(for: request.workload)
         let credited = max(end, now)
         // Attempts that ran past the deadline count too. Otherwise a slow server would revive a request again and again.
         let spent = hasOccurred && deadline < now ? total + (now - deadline) : total
@@ -22,16 +24,7 @@ struct Interruption: Sendable {
         guard newEnd != credited else { return }
         end = newEnd
         total = spent + (newEnd - credited)
-        deadline = max(deadline, now) + (newEnd - credited)
-    }
-}
-
-extension LockMachine {
-    /// Moves the deadline of an undecided request by the time for which the nodes cannot grant it.
-    mutating func updateInterruption(_ nodes: borrowing Nodes, at context: borrowing Context) {
-        let end = nodes.interruptionEnd(for: request.workload, at: context)
-        let limit = context.policy.longestInterruption(for: request.workload)
-        interruption.update(end: end, deadline: &request.deadline, limit: limit, at: context.now)
+        request.deadline = max(deadline, now) + (newEnd - credited)
     }
 }
 

@@ -5,70 +5,50 @@
 /// entry, so that of a dead waiter expires. A ``WaitQueue`` can only refuse, so losing it costs order and never safety.
 struct QueueState: Sendable {
     /// What the commands of the last attempt say. The order is `last` until the nodes' clocks are known.
-    var entry = WaitQueue.Entry()
-    var reservation = Reservation()
+    private(set) var entry = WaitQueue.Entry()
+    private var reservation = Reservation()
     /// The number of waiters ahead that was reported last.
-    var reportedAhead: Int?
-}
+    private var reportedAhead: Int?
 
-extension LockMachine {
-    /// Prepares the order of a request that has to wait behind others of its process. Its first attempt follows their release, and
-    /// must then come before the waiters of other processes that have arrived later.
-    mutating func prepareOrder(_ nodes: inout Nodes, _ batch: inout Batch) {
-        guard batch.policy.parameters.hasQueues, request.deadline > batch.now else { return }
-        queue = QueueState()
-        nodes.sampleClocks(&batch)
-    }
+    /// Whether the last attempt joins the queues of the nodes that refuse it.
+    var hasEntries: Bool { entry.milliseconds > 0 }
+    /// What a release says to take the request out of a queue.
+    var leavingEntry: WaitQueue.Entry { WaitQueue.Entry(order: entry.order) }
+
     /// Prepares the entry for an attempt that begins now.
-    mutating func updateQueueEntry(_ nodes: inout Nodes, _ batch: inout Batch) {
-        var state = queue ?? QueueState()
-        if let arrival = nodes.wallClock(at: requestedAt, &batch) {
+    mutating func updateEntry(for request: AcquireRequest, requestedAt: Instant, effects: inout Effects) {
+        if let arrival = effects.nodes.wallClock(at: requestedAt, &effects.batch) {
             // After the nodes' clocks were set back, all later requests would come first.
-            if state.entry.order.arrival > arrival + ClockWatch.interval {
-                leaveQueues(on: nodes.all, &nodes, &batch)
-                state.entry.order = .last
+            if entry.order.arrival > arrival + ClockWatch.interval {
+                leave(on: effects.nodes.all, for: request, effects: &effects)
+                entry.order = .last
             }
-            if state.entry.order == .last {
-                state.entry.order = WaitQueue.Order(arrival: arrival, random: batch.context.random())
+            if entry.order == .last {
+                entry.order = WaitQueue.Order(arrival: arrival, random: effects.context.random())
             }
         }
         // The entry outlasts any pause between two attempts, but not the wait.
-        let left = request.deadline - batch.now
-        let lifetime = min(batch.policy.parameters.fallbackDelay * 2, left) + Limits.entryMargin
-        let waits = left > .zero && state.entry.order != .last
-        state.entry.milliseconds = waits ? Int32(clamping: lifetime.millisecondsRoundedUp) : 0
-        queue = state
+        let left = request.deadline - effects.now
+        let lifetime = min(effects.policy.parameters.fallbackDelay * 2, left) + Limits.entryMargin
+        let waits = left > .zero && entry.order != .last
+        entry.milliseconds = waits ? Int32(clamping: lifetime.millisecondsRoundedUp) : 0
     }
 
-    /// Adds the entry to the command of an attempt.
-    func withQueueEntry(_ command: consuming Command, _ nodes: inout Nodes, at now: Instant) -> Command {
-        command.entry = queue?.entry
-        // Nodes that may lack the script get its text, so that the entry is made at once. Not so on an uncontended first attempt,
-        // which would then overtake a release that has to be sent again.
-        if command.entry?.milliseconds ?? 0 > 0, attempt.number > 1 || nodes.wantsSubscriptions {
-            command.scriptMode = nodes.scriptMode(ofAcquireFor: command.mode, on: nodes.all, at: now)
-        }
-        return command
-    }
-
-    /// The entry for the release of a failed attempt. A request without a quorum of nodes leaves, because it would keep out those
-    /// that have one.
-    func queueEntry(after refusal: Refusal) -> WaitQueue.Entry? {
-        let stays = isUndecided && refusal.reason == .heldByAnother
-        return stays ? queue?.entry : queue.map { WaitQueue.Entry(order: $0.entry.order) }
+    /// Reports a new position. Returns whether the request gives up its ``Reservation`` now.
+    mutating func updatePosition(of lock: LockID, after refusal: Refusal, effects: inout Effects) -> Bool {
+        if reportedAhead != refusal.waitersAhead { effects.report(.queued(lock, behind: refusal.waitersAhead + 1)) }
+        reportedAhead = refusal.waitersAhead
+        let givesWay = reservation.update(heldName: refusal.takenName, at: effects.now)
+        entry.awaitedName = reservation.awaitedName
+        return givesWay
     }
 
     /// Takes the request out of the queues, where no release of its own does. The command has a new owner ID, so it deletes no key.
-    func leaveQueues(on targets: NodeSet, _ nodes: inout Nodes, _ batch: inout Batch) {
-        let targets = targets.filter(nodes.isResponsive)
-        guard let order = queue?.entry.order, order != .last, !targets.isEmpty else { return }
-        var command = command(.release())
-        (command.ownerID, command.entry) = (OwnerID(using: &batch.context.generator), WaitQueue.Entry(order: order))
-        nodes.broadcast(command, to: targets, purpose: .none, &batch)
-    }
-
-    /// The same for a holder, on the nodes that have not granted its winning attempt.
-    func leaveQueuesAsHolder(_ nodes: inout Nodes, _ batch: inout Batch) {
-        leaveQueues(on: nodes.all.subtracting(attempt.tally.locked), &nodes, &batch)
+    func leave(on nodes: NodeSet, for request: AcquireRequest, effects: inout Effects) {
+        let targets = nodes.filter(effects.nodes.isResponsive)
+        guard entry.order != .last, !targets.isEmpty else { return }
+        let command = Command(
+            .verb(.release()), key: request.key, ownerID: effects.newOwnerID(), mode: request.mode, entry: leavingEntry)
+        effects.send(command, to: targets, purpose: .none)
     }
 }

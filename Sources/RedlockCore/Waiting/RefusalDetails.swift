@@ -4,25 +4,28 @@
 /// attempt is of use: ``Obstacles`` tell a holder from split votes, and another number of permits ends the request.
 struct RefusalDetails: Sendable {
     /// Whether a node that refuses says why. After a plain SET it does not.
-    var areExplained = false
-    var obstacles = Obstacles()
+    private var areExplained = false
+    private(set) var obstacles = Obstacles()
     /// The nodes on which the resource has another number of permits than the request names, and these numbers.
     private var otherPermits = (nodes: NodeSet(), counts: [Int]())
     /// How many attempts in a row have found no holder, with this one once it has failed.
-    fileprivate(set) var splits: UInt8 = 0
+    private var splits: UInt8 = 0
     /// The nodes that have notified the request while they were being asked.
-    var notified = NodeSet()
+    private var notified = NodeSet()
     /// Whether a notification makes the next attempt earlier.
-    var awaitsNotification = false
+    private var awaitsNotification = false
 
-    var forNextAttempt: RefusalDetails {
-        var next = RefusalDetails(splits: splits)
+    /// Forgets the last attempt, but not what several attempts in a row have shown.
+    mutating func beginAttempt(isExplained: Bool) {
+        var next = RefusalDetails()
+        next.areExplained = isExplained
+        next.splits = splits
         next.obstacles.freePermits.held = obstacles.freePermits.held
-        return next
+        self = next
     }
 
     /// Records why a node refused. An obstacle that does not fit the mode counts as a holder.
-    mutating func record(_ answer: Answer, of node: Int, _ mode: Mode, at now: Instant) {
+    mutating func record(_ answer: Answer, of node: Int, mode: Mode, at now: Instant) {
         guard areExplained, case .refused(let obstacle, _, _, _) = answer else { return }
         guard case (.otherPermits(let count), .permit) = (obstacle, mode) else {
             return obstacles.add(answer, of: node, mode, at: now)
@@ -32,7 +35,7 @@ struct RefusalDetails: Sendable {
     }
 
     /// Why an attempt is lost; nil while missing votes can still confirm another number of permits, or show a holder.
-    func reason(_ tally: Tally, _ grants: GrantQuorum) -> Refusal.Reason? {
+    func reason(for tally: Tally, quorum grants: GrantQuorum) -> Refusal.Reason? {
         let quorum = grants.majority
         // One broken node must not end the request, so more nodes must say so than are allowed to fail.
         if quorum.isOutOfReach(without: obstacles.permanent) { return .permanentKey }
@@ -49,47 +52,75 @@ struct RefusalDetails: Sendable {
     }
 }
 
-extension LockMachine {
-    mutating func noteRefusal(_ answer: Answer, of node: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
-        attempt.refusals.record(answer, of: node, request.mode, at: batch.now)
-        leaveQueuesAsSharedHolder(on: NodeSet(node), &nodes, &batch)
-    }
+// MARK: - The next attempt
 
-    /// Shows the votes of recovering nodes as failed, if the attempt has failed only because they do not count.
-    func explainRecovery(in refusal: inout Refusal, _ nodes: borrowing Nodes, at context: borrowing Context) {
-        guard !context.policy.quorum.isOutOfReach(without: attempt.tally.failed) else { return }
-        for node in grantQuorum(nodes, context.policy).recovering.subtracting(attempt.tally.declined) {
-            refusal.votes[node] = .failed(.quarantined(nodes.recovery(of: node, context.policy), at: context.now))
-        }
-    }
-
-    /// The reason to end the request with, if waiting cannot change it; otherwise nil.
-    func lastingReason(_ reason: Refusal.Reason, _ nodes: borrowing Nodes, at context: borrowing Context) -> Refusal
-        .Reason?
-    {
-        switch reason {
-        case .otherPermits, .permanentKey: reason
-        default:
-            request.endsIfDenied && context.policy.quorum.isOutOfReach(without: nodes.denying(at: context.now))
-                ? .denied : nil
-        }
-    }
-
-    /// Decides whether another attempt follows this one, and marks the refusal if its votes were split.
-    /// Split votes are repeated even after the deadline. If they stay split, the refusal
-    /// becomes `unavailable`.
-    mutating func decideRetry(after refusal: inout Refusal, at context: borrowing Context) -> Bool {
-        let isSplit =
-            refusal.reason == .heldByAnother
-            && !attempt.refusals.obstacles.areConclusive(attempt.tally, context.policy.quorum)
-        attempt.refusals.splits = isSplit ? min(attempt.refusals.splits + 1, Limits.splitVotes) : 0
+extension RefusalDetails {
+    /// Decides whether another attempt follows, and marks the refusal if its votes were split.
+    ///
+    /// Split votes are repeated even after the deadline. If they stay split, the refusal becomes `unavailable`.
+    mutating func decideRetry(
+        of attempt: Attempt, for request: AcquireRequest, interruptedUntil: Instant, marking refusal: inout Refusal,
+        at context: borrowing Context
+    ) -> Bool {
+        let isSplit = refusal.reason == .heldByAnother && !obstacles.areConclusive(attempt.tally, context.policy.quorum)
+        splits = isSplit ? min(splits + 1, Limits.splitVotes) : 0
         let hasAttempts = request.maximumAttempts.map { attempt.number < $0 } ?? true
-        let repeats = isSplit && attempt.refusals.splits < Limits.splitVotes && hasAttempts
+        if isSplit, hasAttempts, splits < Limits.splitVotes {
+            refusal.isSplit = true
+            return true
+        }
         // If its only attempt was a plain SET, the request cannot know better.
-        let staysSplit = isSplit && !repeats && attempt.refusals.areExplained
-        if staysSplit { refusal.reason = .unavailable }
-        refusal.isSplit = repeats || staysSplit
-        let wasInterrupted = refusal.reason != .heldByAnother && attempt.askedAt < interruption.end
-        return repeats || hasAttempts && (context.now < request.deadline || wasInterrupted)
+        if isSplit, areExplained {
+            refusal.isSplit = true
+            refusal.reason = .unavailable
+        }
+        let wasInterrupted = refusal.reason != .heldByAnother && attempt.askedAt < interruptedUntil
+        return hasAttempts && (context.now < request.deadline || wasInterrupted)
     }
+
+    /// Returns when to ask again, by the rule in Backoff.swift.
+    mutating func planNextAttempt(
+        after attempt: Attempt, refusal: Refusal, interruptedUntil: Instant, at context: inout Context
+    ) -> Instant {
+        let now = context.now
+        let random = context.random()
+        let fallback = context.parameters.fallbackDelay
+        guard refusal.reason == .heldByAnother else {
+            // Many requests may wait for the end of a quarantine, and none gains by asking before.
+            let awaitsQuarantine =
+                now < interruptedUntil && attempt.tally.failed.allSatisfy { attempt.tally[$0].isQuarantined }
+            let delay = awaitsQuarantine ? interruptedUntil - now : context.policy.retryDelay(random: random)
+            return now + min(delay, fallback)
+        }
+        guard !refusal.isSplit else {
+            return now
+                + Rules.splitDelay(after: splits, roundTrip: now - attempt.start, atMost: fallback, random: random)
+        }
+        guard notified.intersection(attempt.tally.refused).isEmpty else { return now }
+        awaitsNotification = true
+        return min(obstacles.firstExpiry, now + Rules.fallbackDelay(fallback, random: random))
+    }
+
+    /// Notes that a node may be free. Returns whether to ask all nodes again.
+    ///
+    /// That is so only if the node has refused the last attempt. Otherwise waiters would wake each other by releasing their attempts.
+    mutating func receiveNotification(from node: Int, for machine: borrowing LockMachine) -> Bool {
+        if machine.isAcquiring { notified.insert(node) }
+        return machine.state == .idle && awaitsNotification && machine.attempt.tally.refused.contains(node)
+    }
+
+    /// Chooses the permit for the next attempt. While the votes are split, it remembers the permits that were found held.
+    mutating func choosePermit(of count: UInt16, after previous: UInt16, at context: inout Context) -> UInt16 {
+        if splits == 0 {
+            obstacles.freePermits.held = []
+        } else if obstacles.haveQuorum(context.policy.quorum) {
+            obstacles.freePermits.held.append(previous)
+        }
+        return obstacles.freePermits.choose(of: count, random: context.random())
+    }
+}
+
+extension Refusal.Reason {
+    /// Whether waiting cannot change it.
+    var isPermanent: Bool { if case .otherPermits = self { true } else { self == .permanentKey } }
 }

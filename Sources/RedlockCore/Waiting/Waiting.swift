@@ -1,7 +1,7 @@
 /// The part of the engine that decides which request of this process asks the nodes for a resource: see ``Contention``.
 ///
 /// In: requests that join, leave, are granted or refused. Out: a ``Turn`` for a request. It knows a request only by its index, and is
-/// handed ``Nodes`` to subscribe. Its state is private to this file.
+/// handed ``Effects`` to subscribe. Its state is private to this file.
 struct Waiting: Sendable {
     /// What a request is to do.
     enum Turn {
@@ -30,14 +30,14 @@ struct Waiting: Sendable {
     private var members: [Member] = []
     /// The requests that are alone, by ``ResourceKey/shortDigest``, which takes less memory than the key. For look-up only, because
     /// the order of a dictionary differs between runs.
-    private var loners: [Int32: Int32] = [:]
+    private var uncontended: [Int32: Int32] = [:]
     private var turns = Deque<(index: Int, Turn)>()
     /// The contentions whose head has left.
     private var vacated: [Int] = []
     private var lingering = Deque<(id: ContentionID, until: Instant)>()
 
     /// The number of resources that are wanted or remembered, and of those that are listened to.
-    var counts: (all: Int, listening: Int) { (contentions.count + loners.count, contentions.listeningCount) }
+    var counts: (all: Int, listening: Int) { (contentions.count + uncontended.count, contentions.listeningCount) }
     var isListening: Bool { contentions.listeningCount > 0 }
     var hasTurns: Bool { !turns.isEmpty }
 
@@ -54,7 +54,7 @@ struct Waiting: Sendable {
     /// The same, but the contention of a request that is alone is made now.
     private mutating func makeContention(for index: Int, at now: Instant) -> Int? {
         guard case .alone(let key, let isHeld) = member(index) else { return contention(of: index) }
-        loners[key.shortDigest] = nil
+        uncontended[key.shortDigest] = nil
         let entry = contentions.add(Contention(key: key, head: index))
         members[index] = .contending(Int32(entry), nil)
         if isHeld { (contentions[entry].isHeld, contentions[entry].busySince) = (true, now) }
@@ -71,9 +71,9 @@ extension Waiting {
         guard case .none = members[index] else { preconditionFailure("a request joins once") }
         precondition(vacated.isEmpty, "the last input has been settled")
         // Rarely, that request is alone with another resource. A contention does it no harm.
-        if let other = loners[key.shortDigest] { _ = makeContention(for: Int(other), at: context.now) }
+        if let other = uncontended[key.shortDigest] { _ = makeContention(for: Int(other), at: context.now) }
         guard let entry = contentions.index(of: key) else {
-            (members[index], loners[key.shortDigest]) = (.alone(key, isHeld: false), Int32(index))
+            (members[index], uncontended[key.shortDigest]) = (.alone(key, isHeld: false), Int32(index))
             return turns.append((index, .tryNow))
         }
         if contentions[entry].isIdle {
@@ -91,7 +91,7 @@ extension Waiting {
     mutating func leave(_ index: Int) {
         switch member(index) {
         case .none: return
-        case .alone(let key, _): loners[key.shortDigest] = nil
+        case .alone(let key, _): uncontended[key.shortDigest] = nil
         case .contending(let entry, let queued?):
             if contentions[Int(entry)].queue.remove(queued).isOverdue { contentions[Int(entry)].overdueCount -= 1 }
         case .contending(let entry, nil):
@@ -102,17 +102,17 @@ extension Waiting {
     }
 
     /// Makes the next request the head of a contention whose head has left; false if there is no such contention.
-    mutating func advance(_ nodes: inout Nodes, _ batch: inout Batch) -> Bool {
+    mutating func advance(effects: inout Effects) -> Bool {
         guard let entry = vacated.popLast() else { return false }
         guard let next = contentions[entry].queue.first else {
-            retire(entry, &nodes, &batch)
+            retire(entry, effects: &effects)
             return true
         }
         let waiter = contentions[entry].queue.remove(next)
         if waiter.isOverdue { contentions[entry].overdueCount -= 1 }
         contentions[entry].head = waiter.index
         members[waiter.index] = .contending(Int32(entry), nil)
-        turns.append((waiter.index, turnOfNewHead(entry, at: &batch.context)))
+        turns.append((waiter.index, turnOfNewHead(entry, at: &effects.context)))
         return true
     }
 
@@ -204,20 +204,22 @@ extension Waiting {
     }
 
     /// Subscribes to the channels of a request's resource, until the resource has not been wanted for a while.
-    mutating func listen(for index: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
-        guard !isListening(for: index), contentions.listeningCount < Limits.watchedResources, !batch.isShuttingDown,
-            let entry = makeContention(for: index, at: batch.now)
+    mutating func listen(for index: Int, effects: inout Effects) {
+        guard !isListening(for: index), contentions.listeningCount < Limits.watchedResources,
+            !effects.batch.isShuttingDown,
+            let entry = makeContention(for: index, at: effects.now)
         else { return }
         contentions.beginListening(entry)
-        for node in nodes.all { subscribe(entry, on: node, &nodes, &batch) }
+        for node in effects.nodes.all { subscribe(entry, on: node, effects: &effects) }
     }
 
-    mutating func subscribeAll(on node: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
-        for index in contentions.listening { subscribe(index, on: node, &nodes, &batch) }
+    mutating func subscribeAll(on node: Int, effects: inout Effects) {
+        for index in contentions.listening { subscribe(index, on: node, effects: &effects) }
     }
 
-    private mutating func subscribe(_ index: Int, on node: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
-        if nodes.subscribe(to: contentions[index].key, on: node, for: contentions.id(of: index), &batch) {
+    private mutating func subscribe(_ index: Int, on node: Int, effects: inout Effects) {
+        if effects.nodes.subscribe(to: contentions[index].key, on: node, for: contentions.id(of: index), &effects.batch)
+        {
             contentions[index].subscribed?.insert(node)
         }
     }
@@ -237,30 +239,32 @@ extension Waiting {
 
     var deadline: Instant { lingering.first?.until ?? .distantFuture }
 
-    mutating func timer(_ nodes: inout Nodes, _ batch: inout Batch) {
-        while let (id, until) = lingering.first, until <= batch.now {
+    mutating func handleTimer(effects: inout Effects) {
+        while let (id, until) = lingering.first, until <= effects.now {
             _ = lingering.popFirst()
             if let index = contentions.index(of: id), contentions[index].lingersUntil == until {
-                remove(index, &nodes, &batch)
+                remove(index, effects: &effects)
             }
         }
     }
 
     /// Ends a contention without requests. A worker often asks again at once, so subscriptions stay for a while.
-    private mutating func retire(_ index: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
-        guard contentions[index].subscribed != nil, !batch.isShuttingDown else { return remove(index, &nodes, &batch) }
-        let end = batch.now + Limits.contentionLinger
+    private mutating func retire(_ index: Int, effects: inout Effects) {
+        guard contentions[index].subscribed != nil, !effects.batch.isShuttingDown else {
+            return remove(index, effects: &effects)
+        }
+        let end = effects.now + Limits.contentionLinger
         (contentions[index].latestRefusal, contentions[index].busySince) = (nil, .distantFuture)
         contentions[index].lingersUntil = end
         lingering.append((contentions.id(of: index), end))
     }
 
-    private mutating func remove(_ index: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
+    private mutating func remove(_ index: Int, effects: inout Effects) {
         let (key, subscribed) = (contentions[index].key, contentions[index].subscribed)
         contentions.remove(index)
         guard let subscribed else { return }
         let names = key.names.filter { contentions.listeners(to: $0).isEmpty }
-        nodes.unsubscribe(from: names, on: subscribed, isLast: !isListening, &batch)
+        effects.nodes.unsubscribe(from: names, on: subscribed, isLast: !isListening, &effects.batch)
     }
 }
 
@@ -272,7 +276,7 @@ extension Waiting {
         switch member(index) {
         case .none: nil
         case .alone(let key, let isHeld):
-            loners[key.shortDigest] != Int32(index) || contentions.index(of: key) != nil
+            uncontended[key.shortDigest] != Int32(index) || contentions.index(of: key) != nil
                 ? nil : isHeld ? .held : .asking
         case .contending(let entry, let queued?): contentions[Int(entry)].queue[queued].index == index ? .queued : nil
         case .contending(let entry, nil):
@@ -282,7 +286,7 @@ extension Waiting {
 
     var census: Census {
         var census = contentions.census
-        census.contenders += loners.count
+        census.contenders += uncontended.count
         return census
     }
 }

@@ -129,7 +129,7 @@ extension Story {
             .shared, .shared, .permit(0, of: 2), .permit(1, of: 2), .permit(1, of: 3), .several, .several,
         ]
         let mode = random.choose(others + Array(repeating: .exclusive, count: store.hasAllModes ? 5 : 60))
-        let ways: [Verb.Acquisition] = [.contended, .numbered(number), .plain]
+        let ways: [Verb.Acquisition] = [.contended, .fenced(proposedToken: number), .plain]
         let take = random.choose(ways.prefix(mode == .exclusive ? 3 : mode == .several ? 2 : 1))
         let key =
             mode == .several

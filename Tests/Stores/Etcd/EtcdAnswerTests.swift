@@ -69,7 +69,7 @@ struct EtcdAnswerTests {
 
     private static let operations: [Command.Operation] = [
         .verb(.acquire(milliseconds: 9_000)), .verb(.acquire(milliseconds: 9_000, .contended)),
-        .verb(.acquire(milliseconds: 9_000, .numbered(5))),
+        .verb(.acquire(milliseconds: 9_000, .fenced(proposedToken: 5))),
         .verb(.raise(to: 5)), .verb(.extend(milliseconds: 9_000)), .verb(.repair(milliseconds: 9_000)),
         .verb(.release()),
         .verb(.release(keeping: .lock(milliseconds: 9_000))), .ask(.clock), .ask(.identity),

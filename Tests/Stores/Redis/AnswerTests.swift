@@ -71,7 +71,7 @@ import Testing
             (.verb(.acquire(milliseconds: 1, .contended)), .ok, .granted),
             (.verb(.acquire(milliseconds: 1, .contended)), held(7, 0), .heldByAnother),
             (
-                .verb(.acquire(milliseconds: 1, .numbered(5))), .list([.text("low"), .integer(8)]),
+                .verb(.acquire(milliseconds: 1, .fenced(proposedToken: 5))), .list([.text("low"), .integer(8)]),
                 .fencingTokenTooLow(8)
             ),
             (.verb(.raise(to: 5)), .list([.text("low"), .integer(1 << 53)]), .failed(.implausibleNumber(1 << 53))),

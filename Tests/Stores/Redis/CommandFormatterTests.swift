@@ -52,7 +52,8 @@ import Testing
     private static let forms: [Command.Operation] = [
         .verb(.acquire(milliseconds: 10_000)), .verb(.acquire(milliseconds: 10_000, .contended)),
         .verb(.extend(milliseconds: 10_000)),
-        .verb(.acquire(milliseconds: 10_000, .numbered(7))), .verb(.raise(to: 8)), .verb(.repair(milliseconds: 10_000)),
+        .verb(.acquire(milliseconds: 10_000, .fenced(proposedToken: 7))), .verb(.raise(to: 8)),
+        .verb(.repair(milliseconds: 10_000)),
         .requestHandOver,
     ]
 

@@ -11,7 +11,7 @@ import Testing
     }
 
     private func acquire(_ cluster: LocalCluster, _ number: Int64, ownerID: UInt64 = 1) -> Answer {
-        run(cluster, .verb(.acquire(milliseconds: 60_000, .numbered(number))), ownerID: ownerID)
+        run(cluster, .verb(.acquire(milliseconds: 60_000, .fenced(proposedToken: number))), ownerID: ownerID)
     }
 
     @Test("A number has no expiry, and loses one that an older version set")

@@ -1,7 +1,7 @@
 /// The requests that are being served, by index, with their deadlines.
 ///
 /// Any change of a request may move its deadline, end it, or free its resource. So that no step has to remember that, the subscript
-/// records each change, and ``Requests/applyChanges(_:_:)`` follows them all up.
+/// records each change, and ``Requests/applyChanges(effects:)`` follows them all up.
 struct LockTable: Sendable {
     private struct Entry: Sendable {
         /// Counts the requests of this index.
@@ -20,7 +20,7 @@ struct LockTable: Sendable {
     /// The number of requests that are being served, and of the leases that are held.
     private(set) var count = 0
     private(set) var heldCount = 0
-    private var machines: [LockMachine] = []
+    private var sessions: [LockSession] = []
     private var entries: [Entry] = []
     private var free: [Int] = []
     /// In the order of their first change.
@@ -30,11 +30,11 @@ struct LockTable: Sendable {
     /// The indices in use.
     var used: [Int] { entries.indices.filter { entries[$0].isUsed } }
 
-    subscript(index: Int) -> LockMachine {
-        @inline(__always) _read { yield machines[index] }
+    subscript(index: Int) -> LockSession {
+        @inline(__always) _read { yield sessions[index] }
         @inline(__always) _modify {
             markChanged(index)
-            yield &machines[index]
+            yield &sessions[index]
         }
     }
 
@@ -49,7 +49,7 @@ struct LockTable: Sendable {
     func wants(_ purpose: Purpose) -> Bool {
         switch purpose {
         case .release, .adminRequest, .none: true
-        default: purpose.lock.flatMap(index).map { machines[$0].wants(purpose) } ?? false
+        default: purpose.lock.flatMap(index).map { sessions[$0].wants(purpose) } ?? false
         }
     }
 
@@ -63,8 +63,8 @@ struct LockTable: Sendable {
         guard entries.count < capacity else { return nil }
         let lock = LockID(generation: 0, index: Int32(entries.count))
         entries.append(Entry())
-        machines.append(
-            LockMachine(lock, AcquireRequest(key: [], ttl: .zero, deadline: .distantFuture), at: .distantPast))
+        sessions.append(
+            LockSession(lock, request: AcquireRequest(key: [], ttl: .zero, deadline: .distantFuture), at: .distantPast))
         return lock
     }
 
@@ -73,7 +73,7 @@ struct LockTable: Sendable {
         let index = Int(lock.index)
         precondition(entries[index].generation == lock.generation && !entries[index].isUsed, "a name is used once")
         entries[index].isUsed = true
-        self[index] = LockMachine(lock, request, at: now)
+        self[index] = LockSession(lock, request: request, at: now)
         count += 1
         return index
     }
@@ -96,11 +96,11 @@ struct LockTable: Sendable {
 
     /// Updates the deadline and the counts, and frees the index of a request that has ended.
     mutating func settle(_ index: Int, _ policy: Policy) {
-        let isHeld = machines[index].isHeld
+        let isHeld = sessions[index].machine.isHeld
         if isHeld != entries[index].isHeld { heldCount += isHeld ? 1 : -1 }
         (entries[index].isHeld, entries[index].isChanged) = (isHeld, false)
-        deadlines.set(index, to: machines[index].deadline(policy))
-        guard machines[index].state == .ended else { return }
+        deadlines.set(index, to: sessions[index].deadline(policy))
+        guard sessions[index].machine.state == .ended else { return }
         entries[index].isUsed = false
         free.append(index)
         count -= 1

@@ -1,0 +1,86 @@
+/// Which nodes are known to have the key of a lease.
+///
+/// The *confirmed nodes* are those that granted the last round that was won, or have got the key again since. A quorum of them keeps
+/// other clients out, and each one more is a node that may fail. A node that misses a renewal stays confirmed until the next round is
+/// won without it. A node that reports the key gone stops being confirmed at once.
+struct ConfirmedKeys: Sendable {
+    /// The keys that one round has set or renewed.
+    struct Keys: Sendable {
+        /// When that round began, and when it was won.
+        var start = Instant.distantPast
+        var wonAt = Instant.distantPast
+        var ttl = Nanoseconds.zero
+        var nodes = NodeSet()
+
+        var expiry: Instant { start + ttl }
+
+        /// How long they must still last on a clock that keeps to the drift; nil if they may have expired.
+        func timeLeft(at context: borrowing Context) -> Nanoseconds? {
+            let left = expiry - context.policy.drift(of: ttl) - context.now
+            return left > .zero ? left : nil
+        }
+    }
+
+    /// The keys of the confirmed nodes, their round, and the votes of that round.
+    private(set) var latest = Keys()
+    private(set) var round: UInt32 = 0
+    private(set) var tally = Tally(nodes: 0)
+    /// The keys of earlier rounds, on nodes that have not answered a later one. Each node is in at most one of them.
+    private var earlier: [Keys] = []
+
+    /// No lease.
+    init() {}
+
+    init(of attempt: Attempt, ttl: Nanoseconds, wonAt: Instant) {
+        latest = Keys(start: attempt.start, wonAt: wonAt, ttl: ttl, nodes: attempt.nodesWithKey)
+        tally = attempt.tally
+    }
+
+    /// Whether every node has voted in the last round that was won, and no renewal is under way.
+    func areSettled(for lease: borrowing Hold) -> Bool { lease.renewal == nil && tally.isComplete }
+
+    /// The key that a node is known to have, until the node says otherwise; nil if none is known.
+    func key(on node: Int) -> Keys? {
+        latest.nodes.contains(node) ? latest : earlier.first { $0.nodes.contains(node) }
+    }
+
+    /// Records a vote of a round, before or after its decision.
+    mutating func recordVote(_ vote: Vote, from node: Int, round: UInt32) {
+        if round == self.round { tally.record(vote, of: node) }
+        update(node, by: vote, round: round)
+    }
+
+    mutating func update(_ node: Int, by vote: Vote, round: UInt32) {
+        if vote.isOurs, round == self.round {
+            latest.nodes.insert(node)
+            forgetEarlierKeys(on: NodeSet(node))
+        } else if vote.lacksKey {
+            latest.nodes.remove(node)
+            forgetEarlierKeys(on: NodeSet(node))
+        }
+    }
+
+    /// Makes the nodes that granted a renewal the confirmed ones. If a longer TTL had made the keys last longer already, the nodes of
+    /// that round stay, because only they have such keys.
+    mutating func confirm(by renewal: Renewal, at now: Instant) {
+        guard renewal.start + renewal.ttl >= latest.expiry else { return }
+        earlier.append(latest)
+        forgetEarlierKeys(on: renewal.tally.locked.union(renewal.tally.refused))
+        latest = Keys(start: renewal.start, wonAt: now, ttl: renewal.ttl, nodes: renewal.tally.granted)
+        round = renewal.round
+        tally = renewal.tally
+    }
+
+    /// Takes the node out of the confirmed ones if its key expires by `end`. Returns whether it did.
+    mutating func remove(_ node: Int, ifExpiringBy end: Instant) -> Bool {
+        guard latest.nodes.contains(node), latest.expiry <= end else { return false }
+        latest.nodes.remove(node)
+        return true
+    }
+
+    private mutating func forgetEarlierKeys(on nodes: NodeSet) {
+        guard !earlier.isEmpty else { return }
+        for index in earlier.indices { earlier[index].nodes = earlier[index].nodes.subtracting(nodes) }
+        earlier.removeAll { $0.nodes.isEmpty }
+    }
+}

@@ -1,0 +1,32 @@
+/// What a request can do to the world during one batch: send commands to the nodes, answer its caller, and report to observers.
+struct Effects: ~Copyable {
+    var nodes: Nodes
+    var batch: Batch
+
+    var now: Instant { batch.now }
+    var policy: Policy { batch.policy }
+
+    var context: Context {
+        _read { yield batch.context }
+        _modify { yield &batch.context }
+    }
+
+    /// See ``Nodes/broadcast(_:to:purpose:for:in:)``.
+    @discardableResult
+    mutating func send(_ command: Command, to targets: NodeSet, purpose: Purpose, for workload: Workload = .request)
+        -> (asked: NodeSet, failed: [NodeFailure])
+    {
+        nodes.broadcast(command, to: targets, purpose: purpose, for: workload, &batch)
+    }
+
+    mutating func answer(_ answer: consuming CallerAnswer) { batch.answer(answer) }
+
+    @inline(__always)
+    mutating func report(_ report: @autoclosure () -> Report) { batch.report(report()) }
+
+    mutating func report(_ failures: [NodeFailure], of lock: LockID) {
+        for (node, failure) in failures { report(.vote(lock, node: node, .failed(failure))) }
+    }
+
+    mutating func newOwnerID() -> OwnerID { OwnerID(using: &batch.context.generator) }
+}

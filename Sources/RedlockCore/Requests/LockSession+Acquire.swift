@@ -1,0 +1,245 @@
+// Sends attempts, and carries out each ``LockMachine/AttemptAction``.
+
+extension LockSession {
+    /// How an attempt has ended. Unless it is retried, the caller has been answered.
+    enum Outcome: Sendable {
+        case granted
+        case retry(after: Refusal)
+        case refused(Refusal)
+    }
+
+    /// Sends `SET key ownerID NX PX ttl` to all nodes, or the script that also heeds waiters and fencing.
+    mutating func acquire(_ how: Verb.Acquisition, effects: inout Effects) -> Outcome? {
+        machine.beginAttempt(as: effects.newOwnerID(), proposedToken: how.proposedToken, at: effects.context)
+        refusals.beginAttempt(isExplained: how != .plain)
+        var command = command(.acquire(milliseconds: request.ttl.millisecondsRoundedUp, how))
+        command.entry = queue?.entry
+        // Nodes that may lack the script get its text, so that the entry is made at once. Not so on an uncontended first attempt,
+        // which would then overtake a release that has to be sent again.
+        if queue?.hasEntries == true, machine.attempt.number > 1 || effects.nodes.wantsSubscriptions {
+            command.scriptMode = effects.nodes.scriptMode(
+                ofAcquireFor: command.mode, on: effects.nodes.all, at: effects.now)
+        }
+        return askAllNodes(command, effects: &effects)
+    }
+
+    /// Takes over the lease of a ticket, by one attempt with its owner ID. The command is `extend`, which never sets a key, so it
+    /// cannot take what another client has.
+    mutating func adopt(_ adoption: Adoption, effects: inout Effects) -> Outcome? {
+        precondition(request.maximumAttempts == 1, "an adoption has one attempt")
+        self.adoption = adoption
+        machine.beginAttempt(as: adoption.ownerID, at: effects.context)
+        return askAllNodes(command(.extend(milliseconds: request.ttl.millisecondsRoundedUp)), effects: &effects)
+    }
+
+    /// Fails an attempt that the ``Backlog`` could not admit in time. It asks no node.
+    mutating func failWithoutCapacity(effects: inout Effects) -> Outcome? {
+        machine.beginAttempt(as: effects.newOwnerID(), at: effects.context)
+        refusals.beginAttempt(isExplained: false)
+        return recordFailures(effects.nodes.failuresWithoutCapacity, effects: &effects)
+    }
+
+    private mutating func askAllNodes(_ command: Command, effects: inout Effects) -> Outcome? {
+        let number = machine.attempt.number
+        effects.report(.attempt(id, number: Int(number)))
+        let sent = effects.send(
+            command, to: effects.nodes.all, purpose: .attempt(id, number: number), for: request.workload)
+        machine.recordSent(to: sent.asked)
+        return recordFailures(sent.failed, effects: &effects)
+    }
+}
+
+// MARK: - Votes
+
+extension LockSession {
+    /// Counts a vote on the last attempt. A grant that comes after the decision gives the lease one more confirmed node.
+    mutating func recordVote(_ vote: Vote, answer: Answer?, from node: Int, effects: inout Effects) -> Outcome? {
+        if let answer, case .refused = answer {
+            refusals.record(answer, of: node, mode: request.mode, at: effects.now)
+            leaveQueuesAsSharedHolder(on: NodeSet(node), effects: &effects)
+        }
+        updateKeys(with: vote, from: node, round: 0, effects: &effects)
+        let action = machine.recordVote(vote, from: node, quorum: grantQuorum(effects), at: effects.context)
+        return carryOut(action, effects: &effects)
+    }
+
+    mutating func recordRaiseVote(_ vote: Vote, from node: Int, round: UInt32, effects: inout Effects) -> Outcome? {
+        LostKeys.checkRaise(vote, from: node, of: machine, effects: &effects)
+        guard round == machine.attempt.fencing?.raises else { return nil }
+        updateKeys(with: vote, from: node, round: 0, effects: &effects)
+        let action = machine.recordRaiseVote(vote, from: node, quorum: grantQuorum(effects), at: effects.context)
+        return carryOut(action, effects: &effects)
+    }
+
+    mutating func recordFailures(_ failures: [NodeFailure], effects: inout Effects) -> Outcome? {
+        guard !failures.isEmpty else { return nil }
+        effects.report(failures, of: id)
+        let action = machine.recordFailures(failures, quorum: grantQuorum(effects), at: effects.context)
+        return carryOut(action, effects: &effects)
+    }
+
+    /// An adoption only renews keys, and renewals count on a recovering node too.
+    private func grantQuorum(_ effects: borrowing Effects) -> GrantQuorum {
+        effects.nodes.grantQuorum(at: adoption == nil ? machine.attempt.askedAt : .distantFuture, effects.policy)
+    }
+
+    private mutating func carryOut(_ action: LockMachine.AttemptAction, effects: inout Effects) -> Outcome? {
+        switch action {
+        case .wait: return nil
+        case .raise(let raise):
+            effects.report(.raised(id, number: raise.token, nodes: raise.nodes))
+            let purpose = Purpose.raise(id, attempt: machine.attempt.number, round: raise.round)
+            let sent = effects.send(command(.raise(to: raise.token)), to: raise.nodes, purpose: purpose)
+            return recordFailures(sent.failed, effects: &effects)
+        case .grant:
+            grant(effects: &effects)
+            return .granted
+        case .noQuorum:
+            guard let reason = refusals.reason(for: machine.attempt.tally, quorum: grantQuorum(effects)) else {
+                return nil
+            }
+            return failAttempt(reason, effects: &effects)
+        case .expired: return failAttempt(.expired, effects: &effects)
+        }
+    }
+
+    private mutating func grant(effects: inout Effects) {
+        let attempt = machine.attempt
+        keys = ConfirmedKeys(of: attempt, ttl: request.ttl, wonAt: effects.now)
+        explanation = LeaseExplanation(attempt)
+        repairs.plan(for: machine.lease, keys: keys, at: &effects.context)
+        let grant = Grant(
+            validUntil: machine.lease.validUntil, attempts: Int(attempt.number), tally: attempt.tally,
+            fencingToken: attempt.fencing?.token ?? adoption?.fencingToken, mode: request.mode)
+        let waited = effects.now - requestedAt
+        effects.report(.granted(id, grant, attempt.ownerID, waited: waited))
+        effects.answer(.granted(id, grant, attempt.ownerID))
+        leaveQueuesAsSharedHolder(on: attempt.tally.declined, effects: &effects)
+    }
+
+    /// A reader or the holder of a permit may hold for long. Its entries on nodes that have refused it would keep others out meanwhile.
+    private func leaveQueuesAsSharedHolder(on refusing: NodeSet, effects: inout Effects) {
+        if machine.isHeld, request.mode.hasSharedHolders { queue?.leave(on: refusing, for: request, effects: &effects) }
+    }
+}
+
+// MARK: - Failure
+
+extension LockSession {
+    /// Ends an attempt without a lease, and releases its keys. The request goes on if it has time and attempts left.
+    mutating func failAttempt(_ reason: Refusal.Reason, effects: inout Effects) -> Outcome? {
+        let isDenied =
+            request.endsIfDenied && effects.policy.quorum.isOutOfReach(without: effects.nodes.denying(at: effects.now))
+        guard !reason.isPermanent, !isDenied else {
+            abandon(reason.isPermanent ? reason : .denied, effects: &effects)
+            return nil
+        }
+        var refusal = refusal(reason, policy: effects.policy)
+        refusal.explainRecovery(of: grantQuorum(effects).recovering, in: machine.attempt.tally, effects: effects)
+        updateInterruption(effects)
+        let isRetried = refusals.decideRetry(
+            of: machine.attempt, for: request, interruptedUntil: interruption.end, marking: &refusal,
+            at: effects.context)
+        refusal.explainPause(during: machine.attempt, ttl: request.ttl, at: effects.context)
+        guard isRetried else {
+            refuse(refusal, effects: &effects)
+            return .refused(refusal)
+        }
+        wait = .nextAttempt(at: request.deadline)
+        // A request without a quorum of nodes leaves the queues, because it would keep out those that have one.
+        abortAttempt(entry: refusal.reason == .heldByAnother ? queue?.entry : queue?.leavingEntry, effects: &effects)
+        return .retry(after: refusal)
+    }
+
+    /// Ends a request that has no answer yet, such as one that its caller has cancelled.
+    mutating func abandon(_ reason: Refusal.Reason, ahead: Refusal.Ahead? = nil, effects: inout Effects) {
+        guard machine.isUndecided else { return }
+        var refusal = refusal(reason, policy: effects.policy)
+        refusal.ahead = ahead
+        refuse(refusal, effects: &effects)
+    }
+
+    /// Answers the caller at once. It does not wait for the releases.
+    mutating func refuse(_ refusal: Refusal, effects: inout Effects) {
+        let waited = effects.now - requestedAt
+        effects.report(.refused(id, refusal, retryAt: nil, waited: waited))
+        effects.answer(.refused(id, refusal))
+        abortAttempt(entry: queue?.leavingEntry, effects: &effects)
+        machine.end()
+    }
+
+    /// Releases every key that the last attempt has set, or may still set. Nobody counts the answers.
+    private mutating func abortAttempt(entry: WaitQueue.Entry?, effects: inout Effects) {
+        let targets = machine.abortAttempt()
+        // The keys of a failed adoption may still belong to a lease.
+        guard machine.attempt.number > 0, adoption == nil else { return }
+        var command = command(.release())
+        command.entry = entry
+        effects.send(command, to: targets, purpose: .none)
+    }
+
+    private func refusal(_ reason: Refusal.Reason, policy: Policy) -> Refusal {
+        let attempt = machine.attempt
+        let votes =
+            attempt.number > 0 ? attempt.tally.votes : Array(repeating: .notAsked, count: policy.parameters.nodes)
+        var refusal = Refusal(reason: reason, attempts: Int(attempt.number), votes: votes)
+        refusals.obstacles.describe(in: &refusal, policy.quorum)
+        return refusal
+    }
+}
+
+// MARK: - The next attempt
+
+extension LockSession {
+    /// Renews the request's place in the nodes' wait queues, and chooses a permit.
+    mutating func prepareContendedAttempt(releasedPermit: inout ReleasedPermit, effects: inout Effects) {
+        if effects.policy.parameters.hasQueues {
+            queue = queue ?? QueueState()
+            queue?.updateEntry(for: request, requestedAt: requestedAt, effects: &effects)
+        }
+        guard case .permit(let previous, let count) = request.mode else { return }
+        let released = releasedPermit.take(for: request.key, of: count)
+        let free = refusals.choosePermit(of: count, after: previous, at: &effects.context)
+        if machine.attempt.number == 0, let released {
+            request.mode = .permit(released, of: count)
+        } else {
+            request.mode = .permit(free, of: count)
+        }
+    }
+
+    /// Plans the next attempt. Returns whether it is to begin at once.
+    mutating func planRetry(after refusal: Refusal, effects: inout Effects) -> Bool {
+        var next = effects.now
+        if !updateQueuePosition(after: refusal, effects: &effects) {
+            next = refusals.planNextAttempt(
+                after: machine.attempt, refusal: refusal, interruptedUntil: interruption.end, at: &effects.context)
+        }
+        pause(until: next, at: effects.now)
+        let retryAt = deadline(effects.policy)
+        let waited = effects.now - requestedAt
+        effects.report(.refused(id, refusal, retryAt: retryAt, waited: waited))
+        return next <= effects.now && refusal.reason == .heldByAnother
+    }
+
+    /// A last attempt is made at the deadline, and not skipped. Only split votes lead to attempts after it.
+    mutating func pause(until instant: Instant, at now: Instant) {
+        wait = .nextAttempt(at: now < request.deadline ? min(instant, request.deadline) : instant)
+    }
+
+    /// Returns whether the request has to ask again at once, to change its entries in the queues.
+    private mutating func updateQueuePosition(after refusal: Refusal, effects: inout Effects) -> Bool {
+        guard effects.policy.parameters.hasQueues, refusal.reason == .heldByAnother, !refusal.isSplit else {
+            return false
+        }
+        // An entry needs the nodes' clocks, which the first attempt reads. If they cannot be read, only the second attempt is hurried.
+        guard queue?.hasEntries == true else { return machine.attempt.number == 1 }
+        return queue?.updatePosition(of: id, after: refusal, effects: &effects) == true
+    }
+
+    mutating func updateInterruption(_ effects: borrowing Effects) {
+        interruption.update(&request, nodes: effects.nodes, at: effects.context)
+    }
+
+    /// Notes that a node may be free. Returns whether to ask all nodes again.
+    mutating func receiveNotification(from node: Int) -> Bool { refusals.receiveNotification(from: node, for: machine) }
+}

@@ -1,0 +1,198 @@
+// Sends renewals and repairs, and carries out each ``LockMachine/RenewalAction``.
+
+extension LockSession {
+    mutating func handleLeaseTimer(effects: inout Effects) {
+        switch machine.handleLeaseTimer(at: effects.context) {
+        case .lost(let reason): announceLoss(reason, effects: &effects)
+        case .none: repairIfDue(effects: &effects)
+        }
+    }
+
+    /// Renews the lease for a caller, so that it is valid for `ttl` from now.
+    mutating func extend(for caller: ExtensionID, ttl: Nanoseconds, effects: inout Effects) {
+        guard let reason = machine.renew(ttl: ttl, for: [caller], at: effects.context) else { return }
+        effects.answer(.notExtended(id, extensionRefusal(reason, at: effects.context), callers: [caller]))
+    }
+
+    mutating func sendRenewal(effects: inout Effects) {
+        guard let renewal = machine.takeRenewalToSend(at: effects.now) else { return }
+        let command = command(.extend(milliseconds: renewal.ttl.millisecondsRoundedUp))
+        let sent = effects.send(command, to: effects.nodes.all, purpose: .extend(id, round: renewal.round))
+        effects.report(sent.failed, of: id)
+        carryOut(machine.recordRenewalFailures(sent.failed, at: &effects.context), effects: &effects)
+    }
+
+    /// - Parameter verb: What the node has answered; nil if it did not answer.
+    mutating func recordRenewalVote(_ vote: Vote, on verb: Verb?, from node: Int, round: UInt32, effects: inout Effects)
+    {
+        guard let reclaim = Reclaim(on: node, for: self, effects: effects) else {
+            return countRenewalVote(vote, from: node, round: round, effects: &effects)
+        }
+        switch reclaim.action(for: vote, on: verb, at: effects.context) {
+        case .setKey(let milliseconds):
+            let command = command(.repair(milliseconds: milliseconds))
+            for (_, failure) in effects.send(command, to: NodeSet(node), purpose: .extend(id, round: round)).failed {
+                recordRenewalVote(.failed(failure), on: nil, from: node, round: round, effects: &effects)
+            }
+        case .count(let vote, let retryAt):
+            if let retryAt { machine.planExtraRenewal(at: retryAt) }
+            countRenewalVote(vote, from: node, round: round, effects: &effects)
+            loseUnlessQuorum(
+                effects.nodes.all.filter { keys.key(on: $0) != nil }, reason: .notReclaimed, effects: &effects)
+        }
+    }
+
+    private mutating func countRenewalVote(_ vote: Vote, from node: Int, round: UInt32, effects: inout Effects) {
+        effects.report(.vote(id, node: node, vote))
+        let finding = LostKeys.finding(in: vote, from: node, keys: keys, effects: effects)
+        updateKeys(with: vote, from: node, round: round, effects: &effects)
+        carryOut(machine.recordRenewalVote(vote, from: node, round: round, at: &effects.context), effects: &effects)
+        guard let finding, machine.hasLease else { return }
+        if case .gone = finding { loseUnlessQuorum(keys.latest.nodes, reason: .keyGone, effects: &effects) }
+        lostKeys.record(finding, from: node, round: round, effects: &effects)
+    }
+
+    private mutating func carryOut(_ action: LockMachine.RenewalAction, effects: inout Effects) {
+        switch action {
+        case .wait: break
+        case .renewed(let renewal):
+            keys.confirm(by: renewal, at: effects.now)
+            repairs.beginRound()
+            repairs.plan(for: machine.lease, keys: keys, at: &effects.context)
+            effects.report(.extended(id, validUntil: machine.lease.validUntil, votes: renewal.tally.votes))
+            effects.answer(.extended(id, validUntil: machine.lease.validUntil, callers: renewal.callers))
+            machine.beginPendingRenewal(at: effects.context)
+        case .failed(let renewal, let reason):
+            explanation = LeaseExplanation(renewal)
+            let refusal = extensionRefusal(reason, at: effects.context)
+            effects.report(.notExtended(id, refusal))
+            effects.answer(.notExtended(id, refusal, callers: renewal.callers))
+            machine.beginPendingRenewal(at: effects.context)
+        case .lost(let renewal, let reason):
+            explanation = LeaseExplanation(renewal)
+            let loss = announceLoss(reason, effects: &effects)
+            let refusal = ExtensionRefusal(reason: .lost, votes: loss.votes, pause: loss.pause)
+            effects.answer(.notExtended(id, refusal, callers: renewal.callers))
+        }
+    }
+
+    /// Answers the callers of extensions that will not be decided any more.
+    mutating func refuseExtensions(_ reason: ExtensionRefusal.Reason, effects: inout Effects) {
+        let callers = machine.cancelRenewals()
+        guard !callers.isEmpty else { return }
+        effects.answer(.notExtended(id, extensionRefusal(reason, at: effects.context), callers: callers))
+    }
+
+    private func extensionRefusal(_ reason: ExtensionRefusal.Reason, at context: borrowing Context) -> ExtensionRefusal
+    {
+        explanation.refusal(reason, of: machine, confirmedAt: keys.latest.start, at: context)
+    }
+}
+
+// MARK: - Keys
+
+extension LockSession {
+    /// Notes what a vote on the attempt or on a renewal says about the keys of a held lock.
+    mutating func updateKeys(with vote: Vote, from node: Int, round: UInt32, effects: inout Effects) {
+        guard machine.isHeld else { return }
+        explanation.record(vote, from: node, round: round)
+        keys.recordVote(vote, from: node, round: round)
+        repairs.recordVote(vote, from: node)
+        repairs.plan(for: machine.lease, keys: keys, at: &effects.context)
+    }
+
+    private mutating func repairIfDue(effects: inout Effects) {
+        guard let repair = repairs.takeDue(for: machine.lease, keys: keys, at: &effects.context) else { return }
+        let command = command(.repair(milliseconds: repair.milliseconds))
+        machine.recordSent(to: effects.send(command, to: repair.nodes, purpose: .repair(id, round: keys.round)).asked)
+    }
+
+    mutating func recordRepair(_ vote: Vote, from node: Int, round: UInt32, effects: inout Effects) {
+        // After a later round, this key ends too early to count, and that round has asked the node itself.
+        guard machine.isHeld, round == keys.round else { return }
+        keys.update(node, by: vote, round: round)
+        if repairs.recordAnswer(vote, from: node) { effects.report(.repaired(id, node: node)) }
+        repairs.plan(for: machine.lease, keys: keys, at: &effects.context)
+    }
+
+    /// Takes back the node's grant of the attempt, or begins the renewal that will ``Reclaim`` the key. A renewal that is under way may
+    /// have passed the node by, so another follows it.
+    mutating func handleDataLoss(on node: Int, effects: inout Effects) -> Outcome? {
+        if machine.isAcquiring, machine.attempt.nodesWithKey.contains(node) {
+            let quarantine = effects.nodes.lastQuarantine(of: node, for: request.workload, effects.policy)
+            return recordFailures([(node, .quarantined(quarantine, at: effects.now))], effects: &effects)
+        }
+        if keys.key(on: node) != nil {
+            machine.renew(ttl: machine.lease.extraRenewalTTL(at: effects.now), for: [], at: effects.context)
+        }
+        return nil
+    }
+
+    /// Takes back what a distrusted node has granted: in the attempt, in the renewal, and for the lease.
+    mutating func handleDistrust(of node: Int, during quarantine: Quarantine, effects: inout Effects) -> Outcome? {
+        let failure = Vote.Failure.quarantined(quarantine, at: effects.now)
+        // A shorter distrust follows from a small step of the clock, which cannot harm the keys that outlast it.
+        let harmsAllKeys = quarantine.until - quarantine.since >= effects.policy.times.recovery
+        let horizon = harmsAllKeys ? .distantFuture : quarantine.until
+        if machine.isAcquiring, machine.attempt.tally.locked.contains(node),
+            machine.attempt.start + request.ttl <= horizon
+        {
+            return recordFailures([(node, failure)], effects: &effects)
+        }
+        if let renewal = machine.lease.renewal, renewal.tally.granted.contains(node) {
+            countRenewalVote(.failed(failure), from: node, round: renewal.round, effects: &effects)
+        }
+        guard machine.isHeld, keys.remove(node, ifExpiringBy: horizon) else { return nil }
+        explanation.record(.failed(failure), from: node, round: explanation.round)
+        let reason: Loss.Reason = if case .keyGone = quarantine.reason { .keyGone } else { .clockJumped }
+        loseUnlessQuorum(keys.latest.nodes, reason: reason, effects: &effects)
+        return nil
+    }
+}
+
+// MARK: - What the holder is told
+
+extension LockSession {
+    /// A lease whose key is not on a quorum is lost at once, because another client may get the lock at any moment.
+    private mutating func loseUnlessQuorum(_ nodesWithKey: NodeSet, reason: Loss.Reason, effects: inout Effects) {
+        if machine.isHeld, !effects.policy.quorum.isMet(by: nodesWithKey) { lose(reason, effects: &effects) }
+    }
+
+    /// - Parameter votes: What to show instead of the votes of the last round.
+    mutating func lose(_ reason: Loss.Reason, votes: [Vote]? = nil, effects: inout Effects) {
+        machine.lose(reason)
+        announceLoss(reason, votes: votes, effects: &effects)
+    }
+
+    @discardableResult
+    private mutating func announceLoss(_ reason: Loss.Reason, votes: [Vote]? = nil, effects: inout Effects) -> Loss {
+        let loss = explanation.loss(
+            reason, of: machine.lease, votes: votes, confirmedAt: keys.latest.start, at: effects.context)
+        let held = effects.now - machine.lease.wonAt
+        if reason != .shutDown { effects.report(.lost(id, loss, held: held)) }
+        effects.answer(.lost(id, loss))
+        // After the loss, because a caller runs as soon as it has its answer, and must not find a valid lease.
+        refuseExtensions(reason == .expired ? .expired : .lost, effects: &effects)
+        return loss
+    }
+
+    /// Tells the holder if the risk has changed. Call it after every change of a held lease.
+    mutating func reportRisk(effects: inout Effects) {
+        switch risk.update(for: machine.lease, keys: keys, at: effects.context) {
+        case .unchanged: break
+        case .ended:
+            effects.report(.recovered(id, validUntil: machine.lease.validUntil))
+            effects.answer(.recovered(id, validUntil: machine.lease.validUntil))
+        case .rose(let risk):
+            let report = explanation.report(risk, of: machine.lease, keys: keys, at: effects.context)
+            effects.report(.atRisk(id, report))
+            effects.answer(.atRisk(id, report))
+        }
+    }
+
+    /// Passes a request for a hand-over on to the leader that it names. The lease stays valid and is renewed, so the next leader
+    /// begins only after the release.
+    func askToStepDown(_ ownerID: OwnerID, effects: inout Effects) {
+        if machine.isHeld, request.stepsDown, ownerID == machine.attempt.ownerID { effects.answer(.stepsDown(id)) }
+    }
+}

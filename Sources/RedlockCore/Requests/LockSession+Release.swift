@@ -1,0 +1,100 @@
+// Sends the release of a lease, and carries out each ``LockMachine/ReleaseAction``.
+
+extension LockSession {
+    /// A second call has no effect.
+    mutating func release(effects: inout Effects) {
+        precondition(!machine.isUndecided, "only a lease is released")
+        guard machine.canRelease else { return }
+        let targets = machine.beginRelease()
+        refuseExtensions(.released, effects: &effects)
+        minimumHold.beginRelease(of: machine.lease, length: request.minimumHold, at: effects.context)
+        var command = command(.release(keeping: minimumHold.keptKey(at: effects.now)))
+        if minimumHold.keepsKey {
+            leaveQueues(effects: &effects)
+        } else {
+            command.entry = queue?.leavingEntry
+            command.isForeign = adoption != nil
+        }
+        let sent = effects.send(command, to: targets, purpose: .release(id))
+        for node in effects.nodes.all.subtracting(sent.asked) {
+            recordReleaseVote(.failed(.unreachable("not asked")), from: node, effects: &effects)
+        }
+    }
+
+    mutating func recordReleaseVote(_ vote: Vote, from node: Int, effects: inout Effects) {
+        guard machine.state == .releasing else { return }
+        // A node in quarantine has kept other clients out, even without the key.
+        let wasUnprotected = vote.lacksKey && !effects.nodes.keepsOut(request.workload, on: node, at: effects.context)
+        let action = machine.recordReleaseVote(vote, from: node, wasUnprotected: wasUnprotected, policy: effects.policy)
+        if let finding = LostKeys.finding(in: vote, from: node, keys: keys, effects: effects) {
+            lostKeys.record(finding, from: node, round: LostKeys.releaseRound, effects: &effects)
+        }
+        if minimumHold.keepsKey {
+            guard let isKept = MinimumHold.isKept(by: machine.release, policy: effects.policy) else { return }
+            if !isKept { effects.answer(.minimumHoldNotKept(id)) }
+        } else if action == .wait {
+            return
+        }
+        reportUnnoticedLoss(effects: &effects)
+        endRelease(effects: &effects)
+    }
+
+    private func reportUnnoticedLoss(effects: inout Effects) {
+        let release = machine.release
+        // After the end of validity, the keys may simply have expired.
+        guard release.showsLoss(effects.policy.quorum), !release.followsLoss, effects.now < machine.lease.validUntil
+        else { return }
+        let votes: [Vote] = effects.nodes.all.map { node in
+            if release.unprotected.contains(node) { return .missing }
+            return release.hadKey.contains(node) ? .granted : .pending
+        }
+        let loss = Loss(reason: .taken, validUntil: effects.now, votes: votes)
+        let held = effects.now - machine.lease.wonAt
+        effects.report(.lost(id, loss, held: held))
+        effects.answer(.foundGone(id, loss))
+    }
+
+    /// Tries again on the nodes that have failed and can answer now, or gives up.
+    mutating func retryMinimumHold(effects: inout Effects) {
+        guard minimumHold.planRetry(ttl: request.ttl, at: effects.context) else {
+            if effects.now < minimumHold.end { effects.answer(.minimumHoldNotKept(id)) }
+            return endRelease(effects: &effects)
+        }
+        let targets = machine.release.failed.filter(effects.nodes.isResponsive)
+        let command = command(.release(keeping: minimumHold.keptKey(at: effects.now)))
+        for node in effects.send(command, to: targets, purpose: .release(id)).asked {
+            machine.recordReleaseVote(.pending, from: node, wasUnprotected: false, policy: effects.policy)
+        }
+    }
+
+    private mutating func endRelease(effects: inout Effects) {
+        machine.end()
+        let held = effects.now - machine.lease.wonAt
+        effects.report(.released(id, held: held))
+        effects.answer(.released(id))
+    }
+
+    /// Forgets the lease without a release, so that another process can adopt it.
+    mutating func detach(effects: inout Effects) {
+        guard machine.isHeld else { return effects.answer(.detached(id, false)) }
+        refuseExtensions(.released, effects: &effects)
+        leaveQueues(effects: &effects)
+        machine.end()
+        effects.answer(.detached(id, true))
+    }
+
+    /// Lets a lease expire that nobody can release any more. Only a release can leave a minimum hold that lasts longer.
+    mutating func drop(effects: inout Effects) {
+        let minimumHoldEnd = machine.lease.start + (request.minimumHold ?? .zero)
+        if machine.isHeld, minimumHoldEnd <= keys.latest.expiry {
+            detach(effects: &effects)
+        } else if machine.hasLease {
+            release(effects: &effects)
+        }
+    }
+
+    /// A node that has not granted the winning attempt may still have the request in its wait queue.
+    private func leaveQueues(effects: inout Effects) {
+        queue?.leave(on: effects.nodes.all.subtracting(machine.attempt.tally.locked), for: request, effects: &effects)
+    }
+}

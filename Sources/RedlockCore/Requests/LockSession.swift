@@ -1,0 +1,107 @@
+/// One request for a lock, from its arrival until its caller has the last answer.
+///
+/// The session passes events to its ``LockMachine``, and carries out the actions. Beside the machine it has a value for each mechanism
+/// that is not Redlock itself. These own their state and read the machine, and none can grant or prolong a lease. The three files
+/// beside this one follow the life of a lock: acquire, hold, release.
+struct LockSession: Sendable {
+    /// What a request waits for while its machine is idle.
+    enum Wait: Hashable, Sendable {
+        /// Other requests of this process are ahead.
+        case queued
+        /// The same after its deadline. It gets the outcome of the request ahead.
+        case overdue
+        /// It asks the nodes at this instant at the latest.
+        case nextAttempt(at: Instant)
+    }
+
+    let id: LockID
+    let requestedAt: Instant
+    var request: AcquireRequest
+    var machine: LockMachine
+
+    // Waiting
+    var wait = Wait.queued
+    var interruption = Interruption()
+    var refusals = RefusalDetails()
+    /// Nil until the request meets the nodes' wait queues.
+    var queue: QueueState?
+
+    // Holding
+    var keys = ConfirmedKeys()
+    var repairs = Repairs()
+    var lostKeys = LostKeys()
+    var risk = RiskState()
+    var explanation = LeaseExplanation()
+
+    // Kinds
+    /// Nil unless the request takes over the lease of another process.
+    var adoption: Adoption?
+    var minimumHold = MinimumHold()
+
+    /// Set by a shutdown: a lost lease is released when its validity is over.
+    private var releasesAtExpiry = false
+
+    init(_ id: LockID, request: AcquireRequest, at now: Instant) {
+        self.id = id
+        self.request = request
+        requestedAt = now
+        machine = LockMachine(
+            LockTerms(ttl: request.ttl, maximumHold: request.maximumHold, autoRenew: request.autoRenew))
+    }
+
+    /// The command for a verb, with the key and the owner ID of the last attempt.
+    func command(_ verb: Verb) -> Command {
+        precondition(machine.attempt.number > 0, "a request has no owner ID before its first attempt")
+        return Command(.verb(verb), key: request.key, ownerID: machine.attempt.ownerID, mode: request.mode)
+    }
+
+    /// Whether a command of this request is still of use, after it has waited for a connection.
+    func wants(_ purpose: Purpose) -> Bool {
+        switch purpose {
+        case .attempt(_, let number): number == machine.attempt.number && (machine.isAcquiring || machine.isHeld)
+        case .raise(_, let number, let round):
+            wants(.attempt(id, number: number)) && round == machine.attempt.fencing?.raises
+        // Also if that round was won without the node, which may then become one more confirmed node.
+        case .extend(_, let round): machine.isHeld && (round == machine.lease.renewal?.round || round == keys.round)
+        case .repair: false
+        case .release, .adminRequest, .none: true
+        }
+    }
+
+    /// When something is due next.
+    func deadline(_ policy: Policy) -> Instant {
+        switch (machine.state, wait) {
+        case (.idle, .queued): request.deadline
+        case (.idle, .nextAttempt(let instant)): instant
+        case (.idle, .overdue), (.ended, _): .distantFuture
+        case (.acquiring, _): machine.attemptDeadline(policy)
+        case (.held, _):
+            min(
+                min(machine.leaseDeadline(policy), repairs.deadline(for: machine.lease)),
+                risk.deadline(for: machine.lease, keys: keys))
+        case (.lost, _): releasesAtExpiry ? machine.lease.validUntil : .distantFuture
+        case (.releasing, _): minimumHold.nextTry
+        }
+    }
+
+    /// Does what is due at the ``deadline(_:)``. For an idle machine, ``Requests`` does that.
+    mutating func handleTimer(effects: inout Effects) -> Outcome? {
+        switch machine.state {
+        case .acquiring: return failAttempt(.expired, effects: &effects)
+        case .held: handleLeaseTimer(effects: &effects)
+        case .lost: release(effects: &effects)
+        case .releasing: retryMinimumHold(effects: &effects)
+        case .idle, .ended: break
+        }
+        return nil
+    }
+
+    /// Refuses a request that waits, or tells its holder to stop. A lease that nobody may ever release is not renewed any more, so that
+    /// the shutdown ends. Its keys stay until the validity is over, because its work may still go on.
+    mutating func shutDown(ahead: Refusal.Ahead?, effects: inout Effects) {
+        abandon(.shutDown, ahead: ahead, effects: &effects)
+        releasesAtExpiry = true
+        guard machine.isHeld else { return }
+        if request.isScoped { effects.answer(.stepsDown(id)) } else { lose(.shutDown, effects: &effects) }
+    }
+}
