@@ -26,14 +26,14 @@ package struct Deque<Element> {
             precondition(index < count, "a queue of \(count) has no element \(index)")
             yield ring[position(index)]!
         }
+        @inline(__always) _modify {
+            precondition(index < count, "a queue of \(count) has no element \(index)")
+            yield &ring[position(index)]!
+        }
     }
 
-    /// Reads an element in place. Mutating, though it changes nothing, because the element would be copied otherwise.
-    @inline(__always)
-    mutating func look<Value>(at index: Int, _ body: (inout Element) -> Value) -> Value {
-        precondition(index < count, "a queue of \(count) has no element \(index)")
-        return body(&ring[position(index)]!)
-    }
+    /// Returns the elements, oldest first.
+    mutating func removeAll() -> [Element] { (0..<count).map { _ in removeFirst() } }
 
     @inline(__always)
     package mutating func append(_ element: consuming Element) {

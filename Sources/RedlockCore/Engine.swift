@@ -139,13 +139,13 @@ extension Engine {
 
     private mutating func route(_ answer: Answer, of node: Int, _ connection: ConnectionID, effects: inout Effects) {
         guard
-            let (order, vote) = effects.nodes.match(
+            let (sent, vote) = effects.nodes.match(
                 answer, of: node, connection, isWanted: { requests.locks.wants($0) }, &effects.batch)
         else { return }
-        if case .adminRequest(let id) = order.purpose {
+        if case .adminRequest(let id) = sent.purpose {
             return adminRequests.record(vote, answer: answer, from: node, id, &effects.batch)
         }
-        requests.record(vote, reply: (order.command.verb, answer), from: node, for: order.purpose, effects: &effects)
+        requests.record(vote, reply: (sent.command.verb, answer), from: node, for: sent.purpose, effects: &effects)
     }
 
     private mutating func routeNews(effects: inout Effects) {

@@ -33,7 +33,7 @@ extension StoredKeys {
                 return (isForeign ? .refused() : .missing, .nothing)
             }
             let answer = accept(number, resources, isFirstWrite: true)
-            return (answer, answer == .granted ? .fenced(proposedToken: owner: held(resources[0])) : .nothing)
+            return (answer, answer == .granted ? .numbered(owner: held(resources[0])) : .nothing)
         case .extend(let milliseconds):
             guard !isForeign else { return (.refused(), .nothing) }
             return isGone ? (.missing, .nothing) : prolong(entry(milliseconds), resources)

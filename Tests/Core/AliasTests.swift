@@ -214,10 +214,10 @@ import Testing
         var names = ServerNames()
         var other = ServerNames()
         let now = Instant(nanoseconds: 1_000_000_000)
-        for number in 0...Limits.recentServers { names.met("\(number)", at: now, remembering: Self.recovery) }
-        other.met("0", at: now, remembering: Self.recovery)
+        for number in 0...Limits.recentServers { names.recordConnection(to: "\(number)", at: now, remembering: Self.recovery) }
+        other.recordConnection(to: "0", at: now, remembering: Self.recovery)
         #expect(names.shared(with: other, at: now) == nil)
-        other.met("1", at: now, remembering: Self.recovery)
+        other.recordConnection(to: "1", at: now, remembering: Self.recovery)
         #expect(names.shared(with: other, at: now) == now + Self.recovery)
         #expect(names.shared(with: other, at: now + Self.recovery) == nil)
     }
@@ -226,9 +226,9 @@ import Testing
     func severalShared() {
         var names = ServerNames()
         let start = Instant(nanoseconds: 0)
-        names.met("a", at: start, remembering: Self.recovery)
-        names.met("b", at: start + .seconds(1), remembering: Self.recovery)
-        names.left(at: start + .seconds(2), remembering: Self.recovery)
+        names.recordConnection(to: "a", at: start, remembering: Self.recovery)
+        names.recordConnection(to: "b", at: start + .seconds(1), remembering: Self.recovery)
+        names.recordDisconnection(at: start + .seconds(2), remembering: Self.recovery)
         #expect(names.shared(with: names, at: start + .seconds(3)) == start + .seconds(2) + Self.recovery)
     }
 
@@ -273,7 +273,7 @@ import Testing
         var batch = Batch(context: Context(now: Instant(nanoseconds: 0), policy: Policy(parameters)))
         var sessions = [NodeSession(), NodeSession()]
         for (node, name) in [(0, "a"), (1, "a"), (0, "b")] { sessions.identify(node, as: name, &batch) }
-        #expect(sessions[1].alias == Alias(first: 0, until: batch.now + .seconds(36)))
+        #expect(sessions[1].trust.alias == Alias(first: 0, until: batch.now + .seconds(36)))
     }
 
     @Test("Names that have swapped their servers are aliases until both servers are forgotten")
@@ -281,8 +281,8 @@ import Testing
         let start = Instant(nanoseconds: 0)
         func names(_ first: String, _ second: String, after seconds: Int64) -> ServerNames {
             var names = ServerNames()
-            names.met(first, at: start, remembering: Self.recovery)
-            names.met(second, at: start + .seconds(seconds), remembering: Self.recovery)
+            names.recordConnection(to: first, at: start, remembering: Self.recovery)
+            names.recordConnection(to: second, at: start + .seconds(seconds), remembering: Self.recovery)
             return names
         }
         let (one, other) = (names("a", "b", after: 10), names("b", "a", after: 5))

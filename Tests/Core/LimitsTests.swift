@@ -12,7 +12,7 @@ import Testing
 
     private func session(ready: Bool) -> NodeSession {
         var session = NodeSession()
-        _ = session.connect(connection, at: context)
+        _ = session.dialer.beginDial(connection, at: context)
         if ready {
             _ = session.connected(connection, at: context)
         }
@@ -23,11 +23,11 @@ import Testing
     func queuedCommands(ready: Bool) {
         var session = session(ready: ready)
         for _ in 0..<Limits.commandsPerNode {
-            let submission = session.submit(.init(acquire, .none, broadcast, at: context))
+            let submission = session.submit(.init(acquire, broadcast: broadcast, at: context))
             if submission != (ready ? .send : .queued) { Issue.record("\(submission)") }
         }
         #expect(session.waitingCount == Limits.commandsPerNode)
-        let submission = session.submit(.init(acquire, .none, broadcast, at: context))
+        let submission = session.submit(.init(acquire, broadcast: broadcast, at: context))
         #expect(submission == .failed(.overloaded))
         #expect(session.waitingCount == Limits.commandsPerNode)
     }
@@ -36,10 +36,10 @@ import Testing
     func nextCommand() {
         var session = session(ready: true)
         for _ in 0..<Limits.commandsPerNode {
-            _ = session.submit(.init(acquire, .none, broadcast, at: context))
+            _ = session.submit(.init(acquire, broadcast: broadcast, at: context))
         }
-        _ = session.answered(at: context)
-        let submission = session.submit(.init(acquire, .none, broadcast, at: context))
+        _ = session.takeAnswered(at: context)
+        let submission = session.submit(.init(acquire, broadcast: broadcast, at: context))
         #expect(submission == .send)
     }
 
@@ -47,14 +47,14 @@ import Testing
     func releasesWhenFull() {
         var session = session(ready: true)
         for _ in 0..<Limits.commandsPerNode {
-            _ = session.submit(.init(acquire, .none, broadcast, at: context))
+            _ = session.submit(.init(acquire, broadcast: broadcast, at: context))
         }
         for _ in 0..<Limits.commandsPerNode {
-            let submission = session.submit(.init(release, .none, broadcast, at: context))
+            let submission = session.submit(.init(release, broadcast: broadcast, at: context))
             if submission != .send { Issue.record("\(submission)") }
         }
         #expect(session.waitingCount == 2 * Limits.commandsPerNode)
-        #expect(session.owedCount == 0)
+        #expect(session.owed.count == 0)
     }
 
     @Test("The number of owed releases is limited, and the oldest is dropped")
@@ -62,7 +62,7 @@ import Testing
         var session = session(ready: false)
         func submit(_ number: Int) -> NodeSession.Submission {
             let release = Command(.verb(.release()), key: [1], ownerID: OwnerID(number: UInt64(number)))
-            return session.submit(.init(release, .none, broadcast, at: context))
+            return session.submit(.init(release, broadcast: broadcast, at: context))
         }
         for number in 0..<Limits.owedReleasesPerNode {
             let submission = submit(number)
@@ -70,7 +70,7 @@ import Testing
         }
         let last = submit(Limits.owedReleasesPerNode)
         #expect(last == .owed(droppedOldest: true))
-        #expect(session.owedCount == Limits.owedReleasesPerNode)
+        #expect(session.owed.count == Limits.owedReleasesPerNode)
         let send = session.connected(connection, at: context).send
         #expect(send.count == Limits.owedReleasesPerNode)
         #expect(send.first?.ownerID == OwnerID(number: 1), "number 0 is left to its ttl")
@@ -167,10 +167,11 @@ import Testing
             let connection = ConnectionID(number: UInt64(number))
             listener.connect(connection, at: context)
             listener.disconnected(at: &context)
-            _ = session.connect(connection, at: context)
-            _ = session.disconnected(connection, reason: "refused", kind: .unreachable, at: &context)
+            _ = session.dialer.beginDial(connection, at: context)
+            _ = session.endConnection(reason: "refused", kind: .unreachable, at: &context)
             #expect(listener.deadline - context.now <= Limits.lastReconnectDelay)
-            #expect(session.deadline(isHolding: false, context.policy) - context.now <= Limits.lastReconnectDelay)
+            #expect(
+                session.deadline(isHolding: false, policy: context.policy) - context.now <= Limits.lastReconnectDelay)
             context.now = context.now + Limits.lastReconnectDelay
         }
     }

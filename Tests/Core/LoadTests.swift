@@ -214,12 +214,12 @@ import Testing
             for _ in 0..<14 { inFlightLimit.answered(after: .zero, timeout: .seconds(1)) }
             var session = NodeSession(inFlightLimit: inFlightLimit)
             let connection = ConnectionID(number: 1)
-            _ = session.connect(connection, at: script.context)
+            _ = session.dialer.beginDial(connection, at: script.context)
             _ = session.connected(connection, at: script.context)
             for _ in 0..<3 { _ = session.submit(.init(Command(asking: .clock), at: script.context)) }
             script.pause(for: script.engine.policy.parameters.nodeTimeout)
-            while session.onTimer(at: script.context, isHolding: false) != nil {}
-            #expect(session.inFlightLimit.size == 8)
+            while session.handleTimer(at: script.context, isHolding: false) != nil {}
+            #expect(session.inFlight.limit.size == 8)
         }
     }
 

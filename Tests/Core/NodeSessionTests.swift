@@ -8,7 +8,7 @@ import Testing
 @Suite struct ConnectionTests {
     private func retryDelay(_ script: Script) -> Nanoseconds? {
         guard script.connection(0) == nil else { return nil }
-        var nodes = script.engine.nodes
+        let nodes = script.engine.nodes
         return nodes.deadline(of: 0, isHolding: false, script.engine.policy) - script.now
     }
 
@@ -281,10 +281,10 @@ import Testing
     func closed() {
         let context = Context(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 2)))
         var session = NodeSession()
-        session.alias = Alias(first: 1, until: context.now)
+        session.trust.alias = Alias(first: 1, until: context.now)
         session.close()
-        let isDue = session.onTimer(at: context, isHolding: false) != nil
-        let isDialled = session.connect(ConnectionID(number: 1), at: context)
+        let isDue = session.handleTimer(at: context, isHolding: false) != nil
+        let isDialled = session.dialer.beginDial(ConnectionID(number: 1), at: context)
         #expect(!isDue && !isDialled)
     }
 

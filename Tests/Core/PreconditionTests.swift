@@ -22,7 +22,7 @@ import Testing
         all["a proposal is a number that nodes store"] = { _ in _ = Fencing(proposing: 0) }
         all["an in-flight limit has room for a command"] = { _ in _ = InFlightLimit(0...1) }
         all["a command is written after its batch"] = {
-            $0.session.wroteLate(since: .distantFuture, at: $0.batch.now, $0.policy)
+            $0.session.inFlight.restartTimeouts(since: .distantFuture, at: $0.batch.now, policy: $0.policy)
         }
         all["a node has one subscription connection"] = {
             for _ in 1...2 { $0.listener.connect($0.connection, at: $0.batch.context) }
@@ -32,11 +32,11 @@ import Testing
         all["a subscription connection ends once"] = { $0.listener.disconnected(at: &$0.batch.context) }
         all["a command is repeated on its own connection"] = {
             _ = $0.session.resend(
-                .init(Command(asking: .clock), at: $0.batch.context), isWanted: true, isLate: false,
+                .init(Command(asking: .clock), at: $0.batch.context), isLate: false,
                 at: $0.batch.context)
         }
         all["a node is disconnected before it is closed"] = {
-            if $0.session.connect($0.connection, at: $0.batch.context) { $0.session.close() }
+            if $0.session.dialer.beginDial($0.connection, at: $0.batch.context) { $0.session.close() }
         }
         all["a subscription ends on its own connection"] = {
             $0.nodes.unsubscribe(from: [], on: NodeSet(0), isLast: true, &$0.batch)
@@ -63,9 +63,9 @@ import Testing
         }
         all["a contention is left idle"] = { $0.contentions.remove(0) }
         all["the generator was lent"] = { _ = $0.batch.context.random() }
-        all["has no first"] = { _ = $0.session.answered(at: $0.batch.context) }
+        all["has no first"] = { _ = $0.session.takeAnswered(at: $0.batch.context) }
         all["has no element 0"] = { _ = $0.deque[0] }
-        all["has no element 1"] = { $0.deque.look(at: 1) { _ in } }
+        all["has no element 1"] = { $0.deque[1] = 0 }
         all["nodes, not 0"] = { _ in _ = Engine(Parameters(nodes: 0)) }
         all["a node set holds at most"] = { _ in _ = NodeSet(first: 16) }
         all["no number above the limit is remembered"] = { $0.counters.remember(.max, of: [1]) }

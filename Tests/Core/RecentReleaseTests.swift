@@ -59,7 +59,7 @@ struct RecentReleaseTests {
     func limits() {
         func kept(of count: Int, apart: Nanoseconds) -> Int {
             var releases = RecentReleases()
-            let release = NodeSession.Order(Command(.verb(.release()), key: [1], ownerID: .anonymous), .none)
+            let release = PendingCommand.Content(Command(.verb(.release()), key: [1], ownerID: .anonymous))
             for index in 0..<Int64(count) { releases.add(release, at: Instant(nanoseconds: 0) + apart * index) }
             return Array(AnyIterator { releases.takeOldest() }).count
         }

@@ -827,11 +827,11 @@ extension NodeSession {
     /// Identifies a session that has no engine.
     @discardableResult
     mutating func connected(_ connection: ConnectionID, _ facts: NodeFacts = NodeFacts(), at context: consuming Context)
-        -> Arrival
+        -> Flush
     {
         var batch = Batch(context: context)
-        return connected(connection, facts, isWanted: { _ in true }, &batch)
+        return open(connection, facts: facts, isWanted: { _ in true }, in: &batch)
     }
 
-    mutating func submit(_ entry: Entry) -> Submission { submit(entry, Policy(Parameters(nodes: 1))) }
+    mutating func submit(_ entry: PendingCommand) -> Submission { submit(entry, policy: Policy(Parameters(nodes: 1))) }
 }

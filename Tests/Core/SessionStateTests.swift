@@ -16,20 +16,20 @@ import Testing
 
     private func server() -> NodeFacts { NodeFacts("a") }
 
-    private func entry(_ verb: Verb = .acquire(milliseconds: 1), at time: Int64 = 0) -> NodeSession.Entry {
-        NodeSession.Entry(Command(.verb(verb), key: [1], ownerID: OwnerID(number: 1)), at: at(time))
+    private func entry(_ verb: Verb = .acquire(milliseconds: 1), at time: Int64 = 0) -> PendingCommand {
+        PendingCommand(Command(.verb(verb), key: [1], ownerID: OwnerID(number: 1)), at: at(time))
     }
 
     private func connected() -> NodeSession {
         var session = NodeSession(inFlightLimit: InFlightLimit(1...4))
-        _ = session.connect(Self.connection, at: at(0))
+        _ = session.dialer.beginDial(Self.connection, at: at(0))
         session.connected(Self.connection, server(), at: at(0))
         return session
     }
 
     private func disconnect(_ session: inout NodeSession) {
         var now = at(0)
-        _ = session.disconnected(Self.connection, reason: "reset", kind: .unreachable, at: &now)
+        _ = session.endConnection(reason: "reset", kind: .unreachable, at: &now)
     }
 
     // MARK: Slow answers
@@ -38,12 +38,12 @@ import Testing
     mutating func ownDeadlines() {
         parameters.watchesClocks = true
         var session = connected()
-        #expect(session.answered(at: at(1)).deadline == instant(100))
+        #expect(session.takeAnswered(at: at(1)).deadline == instant(100))
         disconnect(&session)
-        _ = session.connect(Self.connection, at: at(20))
+        _ = session.dialer.beginDial(Self.connection, at: at(20))
         for time: Int64 in [20, 30] { _ = session.submit(entry(at: time)) }
         session.connected(Self.connection, server(), at: at(50))
-        #expect((0..<3).map { _ in session.answered(at: at(60)).deadline } == [120, 120, 130].map(instant))
+        #expect((0..<3).map { _ in session.takeAnswered(at: at(60)).deadline } == [120, 120, 130].map(instant))
     }
 
     @Test(
@@ -52,23 +52,23 @@ import Testing
     func slowAnswerAndInFlightLimit(delay: Int64) {
         var session = connected()
         for _ in 0..<2 { _ = session.submit(entry()) }
-        for time in [0, delay] { _ = session.answered(at: at(time)) }
-        #expect(session.inFlightLimit.size == (delay < 25 ? 3 : 2))
+        for time in [0, delay] { _ = session.takeAnswered(at: at(time)) }
+        #expect(session.inFlight.limit.size == (delay < 25 ? 3 : 2))
     }
 
     @Test("A node counts as slow from when its time-out is noticed")
     func slowFromNow() {
         var session = connected()
         _ = session.submit(entry())
-        _ = session.onTimer(at: at(900), isHolding: false, heardUntil: instant(100))
+        _ = session.handleTimer(at: at(900), isHolding: false, heardUntil: instant(100))
     }
 
     @Test("A slow reading of a clock is fresh from its answer, and counts as made half-way")
     func slowReading() {
         var session = connected()
         var batch = Batch(context: at(80))
-        _ = session.compareClock(.clock(microseconds: 1_040_000), sentAt: instant(0), &batch)
-        #expect(session.clock.answeredAt == instant(80) && session.clock.offset == .seconds(1))
+        _ = session.trust.compareClock(.clock(microseconds: 1_040_000), sentAt: instant(0), &batch)
+        #expect(session.trust.clock.answeredAt == instant(80) && session.trust.clock.offset == .seconds(1))
     }
 
     @Test(
@@ -88,11 +88,11 @@ import Testing
         parameters.watchesClocks = true
         var session = NodeSession()
         var batch = Batch(context: at(0))
-        _ = session.compareClock(.clock(microseconds: 0), sentAt: instant(0), &batch)
-        _ = session.distrust(
+        _ = session.trust.compareClock(.clock(microseconds: 0), sentAt: instant(0), &batch)
+        _ = session.trust.distrust(
             Quarantine(.clockJumped(by: .seconds(9)), since: instant(0), until: instant(50)), at: instant(0))
         batch = Batch(context: at(80))
-        let quarantine = session.compareClock(.clock(microseconds: 5_000_000), sentAt: instant(10), &batch)
+        let quarantine = session.trust.compareClock(.clock(microseconds: 5_000_000), sentAt: instant(10), &batch)
         #expect(quarantine?.since == instant(80))
     }
 
@@ -112,13 +112,13 @@ import Testing
         var session = connected()
         disconnect(&session)
         _ = session.submit(entry(.release()))
-        _ = session.connect(Self.connection, at: at(20))
+        _ = session.dialer.beginDial(Self.connection, at: at(20))
         _ = session.submit(entry(at: 20))
-        let early = session.onTimer(at: at(30), isHolding: false)
+        let early = session.handleTimer(at: at(30), isHolding: false)
         session.connected(Self.connection, server(), at: at(50))
         #expect(early == nil)
-        while session.isAsked {
-            let entry = session.answered(at: at(60))
+        while !session.inFlight.all.isEmpty {
+            let entry = session.takeAnswered(at: at(60))
             #expect(entry.deadline == instant(120) && entry.sentAt == instant(50))
         }
     }
@@ -127,10 +127,10 @@ import Testing
     func inFlightLimitOfNewConnection() {
         var session = connected()
         _ = session.submit(entry())
-        _ = session.answered(at: at(0))
-        let grown = session.inFlightLimit.size
+        _ = session.takeAnswered(at: at(0))
+        let grown = session.inFlight.limit.size
         disconnect(&session)
-        #expect(grown == 2 && session.inFlightLimit.size == 1)
+        #expect(grown == 2 && session.inFlight.limit.size == 1)
     }
 
     @Test("A shutdown waits only for releases, and repeats only those that were sent as a digest")
@@ -149,12 +149,12 @@ import Testing
         (parameters.watchesClocks, parameters.quarantines) = (true, true)
         let policy = Policy(parameters)
         var (away, stalled, full, idle) = (NodeSession(), connected(), connected(), connected())
-        _ = stalled.onTimer(at: at(100), isHolding: false)
+        _ = stalled.handleTimer(at: at(100), isHolding: false)
         let take = entry()
         while full.waitingCount < Limits.commandsPerNode { _ = full.submit(take) }
-        _ = idle.answered(at: at(0))
+        _ = idle.takeAnswered(at: at(0))
         let questions = [away.sampleForOrder(at: at(0)), stalled.probeIfDue(at: at(1_000))]
-        let step = idle.onTimer(at: at(1_000), isHolding: false)
+        let step = idle.handleTimer(at: at(1_000), isHolding: false)
         #expect(questions == [nil, nil] && step == nil)
         let probe = full.probeIfDue(at: at(1_000))
         #expect(full.sampleDeadline(policy) == .distantFuture && probe == nil)
@@ -194,7 +194,7 @@ import Testing
         var (session, last) = (session, Quarantine?.none)
         var batch = Batch(context: at(0), reports: true)
         for reading in readings {
-            last = session.compareClock(.clock(.seconds(reading)), sentAt: instant(0), &batch)
+            last = session.trust.compareClock(.clock(.seconds(reading)), sentAt: instant(0), &batch)
         }
         return (last, batch.directives.count)
     }
@@ -205,7 +205,7 @@ import Testing
         parameters.watchesClocks = true
         #expect(compare([0, 9, 5]).0?.reason == .clockJumped(by: .seconds(9)))
         var inQuarantine = NodeSession()
-        _ = inQuarantine.distrust(
+        _ = inQuarantine.trust.distrust(
             Quarantine(.keyGone(early: .zero), since: instant(0), until: instant(99_000)), at: instant(0))
         #expect(compare([0, 9], inQuarantine).reports == 0)
     }
@@ -215,7 +215,7 @@ import Testing
         parameters.quarantines = true
         var session = connected()
         _ = session.submit(entry())
-        if isStalled { _ = session.onTimer(at: at(100), isHolding: false) }
+        if isStalled { _ = session.handleTimer(at: at(100), isHolding: false) }
         #expect((session.probeIfDue(at: at(1_000)) == nil) == isStalled)
     }
 }

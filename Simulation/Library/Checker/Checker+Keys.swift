@@ -19,7 +19,7 @@ extension Checker {
             if owner != attempt {
                 violate(.ownership, "\(name(attempt)) raised the expiry of \(name(owner))'s key on \(node: node)")
             }
-        case .fenced(let owner):
+        case .numbered(let owner):
             if owner != attempt {
                 violate(
                     .ownership,

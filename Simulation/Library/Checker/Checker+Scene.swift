@@ -399,7 +399,7 @@ extension Checker {
             if attempts[Int(attempt)].endedAt >= 0 { mark(.lateSetAfterRelease) }
         case .missing: recordMissing(attempt, node)
         case .errorReply: nodes[node].erredAt = now
-        case .none, .created, .raised, .fenced, .deleted, .left, .partlySet: break
+        case .none, .created, .raised, .numbered, .deleted, .left, .partlySet: break
         }
     }
 

@@ -42,7 +42,7 @@ extension Checker {
             checked(.allOrNone)
             violate(.allOrNone, "\(node: node) set some of the names that \(name(attempt)) wants, and not all")
         case .set: if options.use(of: resource) == .several { checked(.allOrNone) }
-        case .none, .created, .raised, .fenced, .deleted, .missing: break
+        case .none, .created, .raised, .numbered, .deleted, .missing: break
         }
     }
 

@@ -122,7 +122,7 @@ extension Cluster {
             }
         case .set(let over): return command.isExtension ? .created : .set(over: over?.attempt)
         case .raised(let entry): return .raised(of: entry.attempt)
-        case .fenced(let owner): return .fenced(proposedToken: owner: owner?.attempt)
+        case .numbered(let owner): return .numbered(owner: owner?.attempt)
         case .deleted(let entry): return .deleted(of: entry.attempt)
         case .left: return .left
         // The checker does not look at keys that have several holders.

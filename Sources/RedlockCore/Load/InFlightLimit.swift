@@ -35,12 +35,12 @@ struct InFlightLimit: Sendable {
 extension NodeSession {
     /// Whether its votes count, at least those on renewals: now, or after the handshake or the stall that is under way.
     var mayVoteSoon: Bool {
-        connection != nil && alias == nil && (quarantineEnd == nil || quarantineEnd != distrust?.until)
+        dialer.connection != nil && trust.countsRenewals
     }
 
-    /// The vote of a command that was never sent, because too few nodes had room.
+    /// The vote of a command that was never sent, because too few nodes had capacity.
     var failureWithoutCapacity: Vote.Failure {
-        if case .backingOff(_, let reason) = phase { return .unreachable(reason) }
+        if case .backingOff(_, let reason) = dialer.phase { return .unreachable(reason) }
         return isStalled ? .stalled : .overloaded
     }
 }

@@ -24,7 +24,7 @@ struct Nodes: Sendable {
     /// Work that waits until the news before it has been followed up.
     private enum Pending: Sendable {
         case news(News)
-        case unanswered(NodeSession.Entry, Vote.Failure)
+        case unanswered(PendingCommand, Vote.Failure)
         case listen
     }
 
@@ -86,33 +86,33 @@ extension Nodes {
     /// The nodes that reject this client for good.
     func denying(at now: Instant) -> NodeSet { connectionDenials.final(at: now).union(acquireDenials.final(at: now)) }
     /// Whether this client has noticed after this instant that the node may have lost data.
-    func hasLostData(_ node: Int, since instant: Instant) -> Bool { instant < sessions[node].memory.changeSeenAt }
+    func hasLostData(_ node: Int, since instant: Instant) -> Bool { instant < sessions[node].trust.memory.changeSeenAt }
 
     /// Whether the node's quarantine still keeps such requests out, from clients with this one's settings and a fast clock.
     func keepsOut(_ workload: Workload, on node: Int, at context: borrowing Context) -> Bool {
-        let loss = sessions[node].memory.sharedLoss
+        let loss = sessions[node].trust.memory.sharedLoss
         let end = loss.quarantineEnd(for: workload, context.policy)
         return context.now + context.policy.drift(of: end - loss.noticedAt) < end
     }
 
     func quarantine(of node: Int, for workload: Workload, at now: Instant, _ policy: Policy) -> Quarantine? {
-        sessions[node].quarantine(for: workload, at: now, policy)
+        sessions[node].trust.quarantine(for: workload, at: now, policy)
     }
 
     /// The quarantine after the node's last loss of data. It may be over.
     func lastQuarantine(of node: Int, for workload: Workload, _ policy: Policy) -> Quarantine {
-        sessions[node].memory.quarantine(for: workload, policy)
+        sessions[node].trust.memory.quarantine(for: workload, policy)
     }
 
     /// The recovery after the node's last loss of data. It may be over.
     func recovery(of node: Int, _ policy: Policy) -> Quarantine {
-        sessions[node].memory.recovery(policy)
+        sessions[node].trust.memory.recovery(policy)
     }
 
     /// Whose grants win an attempt that begins at this instant.
     func grantQuorum(at instant: Instant, _ policy: Policy) -> GrantQuorum {
         guard instant < recoveryEnd else { return GrantQuorum(majority: policy.quorum, voters: all) }
-        let recovering = all.filter { instant < sessions[$0].memory.recoveryEnd(policy) }
+        let recovering = all.filter { instant < sessions[$0].trust.memory.recoveryEnd(policy) }
         return GrantQuorum(majority: policy.quorum, voters: distinct, recovering: recovering)
     }
 
@@ -128,11 +128,11 @@ extension Nodes {
         }
         guard !canWin(at: context.now) else { return context.now }
         let changes = sessions.flatMap {
-            [$0.grantsFrom(for: workload, at: context), $0.memory.recoveryEnd(context.policy)]
+            [$0.grantsFrom(for: workload, at: context), $0.trust.memory.recoveryEnd(context.policy)]
         }
         return changes.filter { (context.now ..< .distantFuture).contains($0) && canWin(at: $0) }.min() ?? context.now
     }
-    func owedReleases(of node: Int) -> Int { sessions[node].owedCount }
+    func owedReleases(of node: Int) -> Int { sessions[node].owed.count }
 
     /// Reads the clocks that have not been read lately.
     mutating func sampleClocks(_ batch: inout Batch) {
@@ -148,15 +148,15 @@ extension Nodes {
     mutating func wallClock(at instant: Instant, _ batch: inout Batch) -> Nanoseconds? {
         // A watched clock is read along with the votes anyway, whenever a sample is due.
         if !batch.context.parameters.watchesClocks { sampleClocks(&batch) }
-        let offsets = all.compactMap { sessions[$0].clock.offset }.sorted()
+        let offsets = all.compactMap { sessions[$0].trust.clock.offset }.sorted()
         guard !offsets.isEmpty,
-            all.contains(where: { instant - sessions[$0].clock.answeredAt < ClockWatch.interval * 2 })
+            all.contains(where: { instant - sessions[$0].trust.clock.answeredAt < ClockWatch.interval * 2 })
         else { return nil }
         return Nanoseconds(instant.nanoseconds + offsets[offsets.count / 2].count)
     }
 
     /// All nodes but second names of a server.
-    var distinct: NodeSet { all.filter { sessions[$0].alias == nil } }
+    var distinct: NodeSet { all.filter { sessions[$0].trust.alias == nil } }
 
     /// Whether a shutdown has to wait. A key that stays on a minority keeps nobody out, so late nodes are awaited only if the
     /// others make no quorum.
@@ -170,25 +170,25 @@ extension Nodes {
     mutating func distrust(_ node: Int, keyGoneEarlyBy early: Nanoseconds, _ batch: inout Batch) {
         let end = batch.now + batch.context.policy.times.recovery
         let quarantine = Quarantine(.keyGone(early: early), since: batch.now, until: end)
-        if sessions[node].distrust(quarantine, at: batch.now) {
+        if sessions[node].trust.distrust(quarantine, at: batch.now) {
             batch.report(.quarantined(node: node, quarantine))
         }
         post(.distrusted(quarantine), of: node)
     }
 
     /// Takes the answer to a probe. The connection ends if the server gives no locks, or if a proxy has led it to another one.
-    private mutating func probed(
+    private mutating func recordProbe(
         _ answer: Answer, of node: Int, sentAt: Instant, isWanted: (Purpose) -> Bool, _ batch: inout Batch
     ) {
-        guard case .identity(let handshake) = answer else { return sessions[node].confirmation.dropEvidence() }
+        guard case .identity(let handshake) = answer else { return sessions[node].trust.confirmation.dropEvidence() }
         switch handshake.primary {
         case .failure(let error):
             disconnect(node, error.text, .turnedAway, &batch)
-        case .success(let facts) where facts.name != sessions[node].memory.seen?.name:
+        case .success(let facts) where facts.name != sessions[node].trust.memory.seen?.name:
             disconnect(node, "another server answers on this connection", .turnedAway, &batch)
         case .success(let facts):
-            let before = sessions[node].memory
-            for command in sessions[node].probed(facts, sentAt: sentAt, &batch) {
+            let before = sessions[node].trust.memory
+            for command in sessions[node].recordProbe(facts, sentAt: sentAt, in: &batch) {
                 batch.directives.append(.send(command, to: node))
             }
             followDataLoss(of: node, since: before, &batch)
@@ -198,8 +198,8 @@ extension Nodes {
 
     /// Acts on a loss of data, if a handshake or a probe has shown one. Releases go first, because their keys may block reclaims.
     private mutating func followDataLoss(of node: Int, since before: NodeMemory, _ batch: inout Batch) {
-        guard sessions[node].memory.loss != before.loss else { return }
-        recoveryEnd = max(recoveryEnd, sessions[node].memory.recoveryEnd(batch.policy))
+        guard sessions[node].trust.memory.loss != before.loss else { return }
+        recoveryEnd = max(recoveryEnd, sessions[node].trust.memory.recoveryEnd(batch.policy))
         post(.availabilityChanged, of: node)
         guard hasLostData(node, since: before.changeSeenAt) else { return }
         for release in sessions[node].repeatReleases(at: batch.context) {
@@ -219,23 +219,23 @@ extension Nodes {
 extension Nodes {
     private mutating func beginConfirmation(_ node: Int, _ batch: inout Batch) {
         let connection = newConnection()
-        sessions[node].confirmation.beginDial(connection, at: batch.now)
+        sessions[node].trust.confirmation.beginDial(connection, at: batch.now)
         batch.directives.append(.beginConfirmation(node: node, connection))
     }
 
     /// Returns when the confirmation began; nil if none was under way.
     @discardableResult
     private mutating func endConfirmation(_ node: Int, _ batch: inout Batch) -> Instant? {
-        guard let start = sessions[node].confirmation.endDial() else { return nil }
+        guard let start = sessions[node].trust.confirmation.endDial() else { return nil }
         batch.directives.append(.endConfirmation(node: node))
         return start
     }
 
     /// Takes the handshake of the new connection.
     private mutating func confirm(_ node: Int, by facts: NodeFacts, isWanted: (Purpose) -> Bool, _ batch: inout Batch) {
-        guard let start = endConfirmation(node, &batch), let seen = sessions[node].memory.seen else { return }
-        guard !sessions[node].memory.isUnchanged(facts) else {
-            sessions[node].confirmation.confirm(at: start)
+        guard let start = endConfirmation(node, &batch), let seen = sessions[node].trust.memory.seen else { return }
+        guard !sessions[node].trust.memory.isUnchanged(facts) else {
+            sessions[node].trust.confirmation.confirm(at: start)
             return sendQueued(to: node, isWanted: isWanted, &batch)
         }
         // If the address ever leads back to the old server, that must not look as if it had seen all locks.
@@ -253,14 +253,14 @@ extension Nodes {
         endConfirmation(node, &batch)
         guard sessions[node].hasQueued else { return }
         // With evidence, the answer to a probe lets the votes go.
-        guard !sessions[node].confirmation.hasEvidence else { return sessions[node].hurryProbe(at: batch.context) }
+        guard !sessions[node].trust.confirmation.hasEvidence else {
+            return sessions[node].hurryProbe(at: batch.context)
+        }
         disconnect(node, "a new connection fails: \(reason)", kind, &batch)
     }
 
     private mutating func sendQueued(to node: Int, isWanted: (Purpose) -> Bool, _ batch: inout Batch) {
-        var arrival = NodeSession.Arrival()
-        sessions[node].sendQueued(into: &arrival, at: batch.context, isWanted: isWanted)
-        carryOut(arrival, node, &batch)
+        carryOut(sessions[node].flushQueue(at: batch.context, isWanted: isWanted), node, &batch)
     }
 }
 
@@ -277,14 +277,13 @@ extension Nodes {
     ) -> (asked: NodeSet, failed: [NodeFailure]) {
         broadcasts += 1
         let id = BroadcastID(number: broadcasts)
-        let entry = NodeSession.Entry(command, purpose, id, for: workload, at: batch.context)
+        let entry = PendingCommand(command, purpose: purpose, broadcast: id, for: workload, at: batch.context)
         let isVote = command.isVote
         var sent = NodeSet()
         var asked = NodeSet()
         var failed: [NodeFailure] = []
         for node in nodes {
-            if isVote, let sample = sessions[node].sampleIfDue(beforeExtension: command.isExtension, at: batch.context)
-            {
+            if isVote, let sample = sessions[node].sampleIfDue(beforeRenewal: command.isExtension, at: batch.context) {
                 batch.directives.append(.send(sample, to: node))
             }
             if isVote, let probe = sessions[node].probeIfDue(beforeRenewal: command.isExtension, at: batch.context) {
@@ -293,7 +292,7 @@ extension Nodes {
             if isVote, sessions[node].confirmationDeadline(batch.context.policy) <= batch.now {
                 beginConfirmation(node, &batch)
             }
-            switch sessions[node].submit(entry, batch.context.policy) {
+            switch sessions[node].submit(entry, policy: batch.context.policy) {
             case .send:
                 sent.insert(node)
                 asked.insert(node)
@@ -330,73 +329,79 @@ extension Nodes {
         haveSource.locks.remove(node)
     }
 
-    /// Matches an answer with the oldest unanswered command. Returns nil if it concerns no other part.
+    /// Matches an answer with the oldest command in flight. Returns nil if it concerns no other part.
     ///
-    /// - Parameter isWanted: Whether a command that has to be sent again is still of use.
+    /// - Parameter isWanted: Whether a command that has to be sent again is still of use. If not, it could come after its own
+    ///   release: an acquire would leave a key, and the answer to a renewal would look like a lost key.
     @inline(__always)
     mutating func match(
         _ answer: Answer, of node: Int, _ connection: ConnectionID, isWanted: (Purpose) -> Bool, _ batch: inout Batch
-    ) -> (order: NodeSession.Order, vote: Vote)? {
+    ) -> (content: PendingCommand.Content, vote: Vote)? {
         precondition(pending.isEmpty, "a node is distrusted before its next vote is counted")
-        guard case .ready(connection) = sessions[node].phase else { return nil }
-        guard sessions[node].isAsked else {
+        guard case .ready(connection) = sessions[node].dialer.phase else { return nil }
+        guard !sessions[node].inFlight.all.isEmpty else {
             disconnect(node, "it sent an unexpected reply", .unreachable, &batch)
             return nil
         }
         let isLate = sessions[node].isStalled
-        let entry = sessions[node].answered(at: batch.context)
-        let error = answer.errorKind
+        let sent = sessions[node].takeAnswered(at: batch.context)
         if isLate, !sessions[node].isStalled {
             batch.report(.answersAgain(node: node))
             post(.availabilityChanged, of: node)
         }
-        if error == .unknownScript {
-            let isWanted = isWanted(entry.purpose)
-            if let again = sessions[node].resend(entry, isWanted: isWanted, isLate: isLate, at: batch.context) {
+        if answer.errorKind == .unknownScript {
+            if isWanted(sent.purpose), let again = sessions[node].resend(sent, isLate: isLate, at: batch.context) {
                 batch.directives.append(.send(again, to: node))
                 return nil
             }
             forgetScripts(of: node)
         }
-        if !isLate { batch.endPart(of: entry.broadcast, node) }
-        if error == .denied, entry.command.isAcquire {
-            acquireDenials.recordDenial(by: node, at: batch.now)
-        } else if entry.command.isAcquire {
-            acquireDenials.recordAcceptance(by: node)
-        }
-        switch entry.command.operation {
-        case .ask(.clock):
-            let quarantine = sessions[node].compareClock(answer, sentAt: entry.sentAt, &batch)
-            if let quarantine { post(.distrusted(quarantine), of: node) }
-            return nil
-        case .ask(.identity):
-            probed(answer, of: node, sentAt: entry.sentAt, isWanted: isWanted, &batch)
-            return nil
-        case .replaceRecord where entry.purpose == .none:
-            if case .failed(let error) = answer {
-                sessions[node].recordRefused(error.text, isDenied: error.kind == .denied, &batch)
-            }
-            return nil
-        case .verb(.release(.nothing)) where batch.policy.parameters.quarantines && answer.vote != .missing:
-            sessions[node].remember(entry.order, batch)
-        case .verb, .requestHandOver, .write, .replaceRecord, .ask(.key), .ask(.value):
-            break
-        }
-        if case .adminRequest = entry.purpose {
+        if !isLate { batch.endPart(of: sent.broadcast, node) }
+        guard !learn(from: answer, to: sent, of: node, isWanted: isWanted, &batch) else { return nil }
+        if case .adminRequest = sent.purpose {
             // The admin request has counted the time-out in its place.
             if isLate { return nil }
-        } else if error == .replica {
+        } else if case .failed(let error) = answer, error.kind == .replica {
             // The vote comes after the end of the connection, so that its request waits for the reconnect.
             disconnect(node, Handshake.replica, .turnedAway, &batch)
-            if case .failed(let failure) = answer.vote { post(.failed(entry.purpose, failure), of: node) }
+            post(.failed(sent.purpose, error.failure), of: node)
             return nil
         }
-        let vote = sessions[node].vote(answer, to: entry.order, sentAt: entry.sentAt, at: batch.context)
-        return (entry.order, vote)
+        return (
+            sent.content,
+            sessions[node].trust.vote(for: answer, to: sent.content, sentAt: sent.sentAt, at: batch.context)
+        )
+    }
+
+    /// Notes what an answer says about the node itself. Returns true if it says nothing else.
+    @inline(__always)
+    private mutating func learn(
+        from answer: Answer, to sent: PendingCommand, of node: Int, isWanted: (Purpose) -> Bool, _ batch: inout Batch
+    ) -> Bool {
+        switch sent.command.operation {
+        case .ask(.clock):
+            let quarantine = sessions[node].trust.compareClock(answer, sentAt: sent.sentAt, &batch)
+            if let quarantine { post(.distrusted(quarantine), of: node) }
+            return true
+        case .ask(.identity):
+            recordProbe(answer, of: node, sentAt: sent.sentAt, isWanted: isWanted, &batch)
+            return true
+        case .replaceRecord where sent.purpose == .none:
+            if case .failed(let error) = answer {
+                sessions[node].trust.recordWriteError(error.text, isDenied: error.kind == .denied, &batch)
+            }
+            return true
+        case .verb(.acquire) where answer.errorKind == .denied: acquireDenials.recordDenial(by: node, at: batch.now)
+        case .verb(.acquire): acquireDenials.recordAcceptance(by: node)
+        case .verb(.release(.nothing)) where batch.policy.parameters.quarantines && answer.vote != .missing:
+            sessions[node].remember(sent.content, in: batch)
+        default: break
+        }
+        return false
     }
 }
 
-// MARK: - Room
+// MARK: - Capacity
 
 extension Nodes {
     /// Whether an attempt or an extension may begin: a quorum has capacity in its in-flight limits, or waiting would not give it capacity.
@@ -418,9 +423,9 @@ extension Nodes {
     }
 
     /// When the first dials of this process end at the latest; nil if they have ended.
-    var firstDialsDeadline: Instant? { sessions.lazy.compactMap(\.firstDialDeadline).max() }
+    var firstDialsDeadline: Instant? { sessions.lazy.compactMap(\.dialer.firstDialDeadline).max() }
 
-    /// The votes of an attempt or an extension that was never sent, because too few nodes had room.
+    /// The votes of an attempt or an extension that was never sent, because too few nodes had capacity.
     var failuresWithoutCapacity: [NodeFailure] { all.map { ($0, sessions[$0].failureWithoutCapacity) } }
 }
 
@@ -434,12 +439,12 @@ extension Nodes {
 
     mutating func connect(_ node: Int, _ batch: inout Batch) {
         let connection = newConnection()
-        guard sessions[node].connect(connection, at: batch.context) else { return }
+        guard sessions[node].dialer.beginDial(connection, at: batch.context) else { return }
         batch.directives.append(.connect(node: node, connection))
     }
 
     mutating func complained(_ node: Int, _ connection: ConnectionID, _ text: String) {
-        sessions[node].complained(connection, text)
+        sessions[node].dialer.recordHandshakeError(text, on: connection)
     }
 
     /// - Parameter isWanted: Whether a command that was queued for the connection is still of use.
@@ -448,13 +453,13 @@ extension Nodes {
         _ batch: inout Batch
     ) {
         if subscriptions[node].connected(connection, at: batch.now) { return post(.listening, of: node) }
-        if sessions[node].confirmation.dial?.connection == connection {
+        if sessions[node].trust.confirmation.dial?.connection == connection {
             switch handshake.primary {
             case .success(let facts): return confirm(node, by: facts, isWanted: isWanted, &batch)
             case .failure(let error): return failConfirmation(node, error.text, .turnedAway, &batch)
             }
         }
-        guard case .connecting(connection, _) = sessions[node].phase else { return }
+        guard case .connecting(connection, _) = sessions[node].dialer.phase else { return }
         switch handshake.primary {
         case .failure(let error):
             disconnect(node, error.text, error.kind == .replica ? .turnedAway : .denied, &batch)
@@ -468,30 +473,29 @@ extension Nodes {
             connectionDenials.recordAcceptance(by: node)
             batch.report(.connected(node: node))
             post(.availabilityChanged, of: node)
-            let before = sessions[node].memory
-            carryOut(sessions[node].connected(connection, facts, isWanted: isWanted, &batch), node, &batch)
+            let before = sessions[node].trust.memory
+            carryOut(sessions[node].open(connection, facts: facts, isWanted: isWanted, in: &batch), node, &batch)
             followDataLoss(of: node, since: before, &batch)
             pending.append((node, .listen))
         }
     }
 
-    private mutating func carryOut(_ arrival: NodeSession.Arrival, _ node: Int, _ batch: inout Batch) {
-        for command in arrival.send { batch.directives.append(.send(command, to: node)) }
-        for entry in arrival.drop { batch.endPart(of: entry.broadcast, node) }
-        for (entry, failure) in arrival.failed { pending.append((node, .unanswered(entry, failure))) }
+    private mutating func carryOut(_ flush: NodeSession.Flush, _ node: Int, _ batch: inout Batch) {
+        for command in flush.send { batch.directives.append(.send(command, to: node)) }
+        for entry in flush.unwanted { batch.endPart(of: entry.broadcast, node) }
+        for (entry, failure) in flush.failed { pending.append((node, .unanswered(entry, failure))) }
     }
 
     mutating func disconnected(
         _ node: Int, _ connection: ConnectionID, _ reason: String, _ kind: Outage, _ batch: inout Batch
     ) {
         if subscriptions[node].connection == connection { return backOffListener(node, &batch) }
-        if sessions[node].confirmation.dial?.connection == connection {
+        if sessions[node].trust.confirmation.dial?.connection == connection {
             return failConfirmation(node, reason, kind, &batch)
         }
-        guard let end = sessions[node].disconnected(connection, reason: reason, kind: kind, at: &batch.context) else {
-            return
-        }
-        if end.isNews { post(.availabilityChanged, of: node) }
+        guard connection == sessions[node].dialer.connection else { return }
+        let end = sessions[node].endConnection(reason: reason, kind: kind, at: &batch.context)
+        if end.isNewOutage { post(.availabilityChanged, of: node) }
         if kind == .denied {
             connectionDenials.recordDenial(by: node, at: batch.now)
         } else {
@@ -500,19 +504,19 @@ extension Nodes {
         acquireDenials.forget(node)
         endConfirmation(node, &batch)
         sessions.startHandover(of: node, at: batch.context)
-        if end.isNews, case .backingOff(let until, _) = sessions[node].phase, !batch.isShuttingDown {
+        if end.isNewOutage, case .backingOff(let until, _) = sessions[node].dialer.phase, !batch.isShuttingDown {
             batch.report(.disconnected(node: node, reason: reason, retryAt: until))
         }
         // The cause may have ended the other connection too, and nothing would show that.
         stopListening(node, &batch)
         for _ in 0..<end.droppedReleases { batch.report(.releaseDropped(node: node)) }
-        for (entry, failure) in end.undecided { pending.append((node, .unanswered(entry, failure))) }
+        for entry in end.undecided { pending.append((node, .unanswered(entry, end.failure))) }
     }
 
     private mutating func disconnect(
         _ node: Int, _ reason: String, _ kind: Outage, discardUnsent: Bool = true, _ batch: inout Batch
     ) {
-        guard let connection = sessions[node].connection else { return }
+        guard let connection = sessions[node].dialer.connection else { return }
         batch.directives.append(.disconnect(node: node, connection, discardUnsent: discardUnsent))
         disconnected(node, connection, reason, kind, &batch)
     }
@@ -520,7 +524,7 @@ extension Nodes {
     /// Fails the commands that wait for a connection, so that a shutdown does not wait for a node that it does not need.
     mutating func dropQueued() {
         for node in all {
-            while let entry = sessions[node].dropQueued() {
+            for entry in sessions[node].removeQueued() {
                 pending.append((node, .unanswered(entry, .unreachable("shut down"))))
             }
         }
@@ -573,7 +577,7 @@ extension Nodes {
 
     /// Dials a subscription connection, if it is of use and the node's other connection is ready.
     private mutating func listen(_ node: Int, _ batch: inout Batch) {
-        guard subscriptions.areWanted, case .ready = sessions[node].phase, sessions[node].alias == nil,
+        guard subscriptions.areWanted, case .ready = sessions[node].dialer.phase, sessions[node].trust.alias == nil,
             subscriptions[node].phase == .idle
         else { return }
         dialListener(node, &batch)
@@ -603,14 +607,14 @@ extension Nodes {
 
 extension Nodes {
     /// - Parameter isHolding: Whether a lease is held. If so, the timer also reads the node's clock and looks at its server.
-    mutating func deadline(of node: Int, isHolding: Bool, _ policy: Policy) -> Instant {
-        sessions[node].deadline(isHolding: isHolding, policy)
+    func deadline(of node: Int, isHolding: Bool, _ policy: Policy) -> Instant {
+        sessions[node].deadline(isHolding: isHolding, policy: policy)
     }
 
     var subscriptionsDeadline: Instant { subscriptions.deadline }
 
     mutating func wroteLate(since start: Instant, at now: Instant, _ policy: Policy) {
-        for node in all { sessions[node].wroteLate(since: start, at: now, policy) }
+        for node in all { sessions[node].inFlight.restartTimeouts(since: start, at: now, policy: policy) }
     }
 
     /// The progress of one node through one timer input.
@@ -634,7 +638,7 @@ extension Nodes {
         let node = timer.node
         let wasStalled = sessions[node].isStalled
         guard timer.stepsLeft > 0,
-            let step = sessions[node].onTimer(at: batch.context, isHolding: isHolding, heardUntil: timer.heardUntil)
+            let step = sessions[node].handleTimer(at: batch.context, isHolding: isHolding, heardUntil: timer.heardUntil)
         else {
             if !timer.wasStalled, sessions[node].isStalled { batch.report(.stalled(node: node)) }
             return false
@@ -646,7 +650,7 @@ extension Nodes {
         case .beginConfirmation: beginConfirmation(node, &batch)
         case .confirmationTimedOut:
             failConfirmation(node, "connection timed out", .unreachable, &batch)
-        case .appoint: sessions.appoint(node, &batch)
+        case .resolveAlias: sessions.resolveAlias(of: node, &batch)
         case .send(let command): batch.directives.append(.send(command, to: node))
         case .connect: connect(node, &batch)
         case .disconnect(let reason, let kind): disconnect(node, reason, kind, &batch)

@@ -7,11 +7,11 @@
 /// The client must still be there to do that. So after a release on a server with replicas, it watches the server as a holder does,
 /// and delays its shutdown, until a probe shows that all replicas follow, or for the short quarantine at most.
 struct RecentReleases: Sendable {
-    private var releases = Deque<(order: NodeSession.Order, answeredAt: Instant)>()
+    private var releases = Deque<(content: PendingCommand.Content, answeredAt: Instant)>()
     /// Until when the server is watched; nil if it is not.
     var watchEnd: Instant?
 
-    mutating func add(_ release: NodeSession.Order, at now: Instant) {
+    mutating func add(_ release: PendingCommand.Content, at now: Instant) {
         while let oldest = releases.first?.answeredAt,
             oldest + Limits.recentReleaseAge < now || releases.count >= Limits.recentReleases
         {
@@ -20,5 +20,5 @@ struct RecentReleases: Sendable {
         releases.append((release, now))
     }
 
-    mutating func takeOldest() -> Command? { releases.popFirst()?.order.command }
+    mutating func takeOldest() -> Command? { releases.popFirst()?.content.command }
 }

@@ -11,34 +11,35 @@ extension [NodeSession] {
     /// Records which server a node is, after the handshake and before the node is asked anything.
     mutating func identify(_ node: Int, as name: String?, _ batch: inout Batch) {
         guard let name else { return }
-        self[node].names.met(name, at: batch.now, remembering: batch.context.policy.times.recovery)
-        appoint(node, &batch)
+        self[node].trust.names.recordConnection(
+            to: name, at: batch.now, remembering: batch.context.policy.times.recovery)
+        resolveAlias(of: node, &batch)
         updateAliases(at: batch.now)
     }
 
     /// Starts the time after which another name may get the vote of a node whose connection has ended.
     mutating func startHandover(of node: Int, at context: borrowing Context) {
-        self[node].names.left(at: context.now, remembering: context.policy.times.recovery)
+        self[node].trust.names.recordDisconnection(at: context.now, remembering: context.policy.times.recovery)
         updateAliases(at: context.now)
     }
 
     /// Checks again whether the server has its vote under another name.
-    mutating func appoint(_ node: Int, _ batch: inout Batch) {
+    mutating func resolveAlias(of node: Int, _ batch: inout Batch) {
         let now = batch.now
-        let known = self[node].alias?.first
+        let known = self[node].trust.alias?.first
         if let known, isShared(node, with: known, at: now) { return }
-        self[node].alias = nil
+        self[node].trust.alias = nil
         let first = indices.first {
-            $0 != node && self[$0].alias == nil && isShared(node, with: $0, at: now)
+            $0 != node && self[$0].trust.alias == nil && isShared(node, with: $0, at: now)
         }
         guard let first else { return }
-        self[node].alias = Alias(first: first, until: .distantFuture)
+        self[node].trust.alias = Alias(first: first, until: .distantFuture)
         updateAlias(node, at: now)
         if first != known { batch.report(.sameServer(node: node, as: first)) }
     }
 
     private func isShared(_ node: Int, with other: Int, at now: Instant) -> Bool {
-        self[node].names.shared(with: self[other].names, at: now) != nil
+        self[node].trust.names.shared(with: self[other].trust.names, at: now) != nil
     }
 
     private mutating func updateAliases(at now: Instant) {
@@ -46,9 +47,9 @@ extension [NodeSession] {
     }
 
     private mutating func updateAlias(_ node: Int, at now: Instant) {
-        guard let first = self[node].alias?.first else { return }
-        let until = self[node].names.shared(with: self[first].names, at: now)
-        self[node].alias = Alias(first: first, until: until ?? now)
+        guard let first = self[node].trust.alias?.first else { return }
+        let until = self[node].trust.names.shared(with: self[first].trust.names, at: now)
+        self[node].trust.alias = Alias(first: first, until: until ?? now)
     }
 }
 
@@ -67,15 +68,15 @@ struct ServerNames: Sendable {
     private var servers: [Server] = []
 
     /// Notes that a server was identified.
-    mutating func met(_ name: String, at now: Instant, remembering length: Nanoseconds) {
-        left(at: now, remembering: length)
+    mutating func recordConnection(to name: String, at now: Instant, remembering length: Nanoseconds) {
+        recordDisconnection(at: now, remembering: length)
         servers.removeAll { $0.until <= now || $0.name == name }
         if servers.count == Limits.recentServers { servers.removeFirst() }
         servers.append(Server(name: name, until: .distantFuture))
     }
 
     /// Notes that the connection to the present server has ended.
-    mutating func left(at now: Instant, remembering length: Nanoseconds) {
+    mutating func recordDisconnection(at now: Instant, remembering length: Nanoseconds) {
         guard let last = servers.indices.last, servers[last].until == .distantFuture else { return }
         servers[last].until = now + length
     }

@@ -99,7 +99,7 @@ struct ClockWatch: Sendable {
 
 // MARK: - What follows for the node
 
-extension NodeSession {
+extension NodeTrust {
     /// Compares the node's clock with the client's, and quarantines the node if its clock jumped. Returns that quarantine.
     mutating func compareClock(_ answer: Answer, sentAt: Instant, _ batch: inout Batch) -> Quarantine? {
         // A failing server may answer every command with another kind of error for a time.
@@ -113,14 +113,14 @@ extension NodeSession {
             let jump = clock.detectJump(wall: wall, sentAt: sentAt, at: batch.context)
         else { return nil }
         var quarantine = Quarantine(.clockJumped(by: jump.by), since: batch.now, until: batch.now + jump.lasting)
-        var isNews = true
+        var isNew = true
         // The samples after a jump show the same jump again.
         if let known = distrust, batch.now < known.until, case .clockJumped(let by) = known.reason {
             quarantine.since = known.since
             quarantine.reason = .clockJumped(by: max(by, jump.by))
-            isNews = false
+            isNew = false
         }
-        if distrust(quarantine, at: batch.now), isNews {
+        if distrust(quarantine, at: batch.now), isNew {
             batch.report(.quarantined(node: node, quarantine))
         }
         return quarantine

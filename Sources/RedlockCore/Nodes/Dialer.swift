@@ -1,0 +1,100 @@
+/// The state of a node's connection, and when to dial again.
+///
+///     idle → connecting → ready → backing off → connecting → …
+///
+/// A dial that fails backs off too, and a shutdown leads from any phase to `closed`.
+struct Dialer: Sendable {
+    enum Phase: Hashable, Sendable {
+        case idle
+        /// Being dialled and identified.
+        case connecting(ConnectionID, deadline: Instant)
+        /// Commands may be sent.
+        case ready(ConnectionID)
+        case backingOff(until: Instant, reason: String)
+        case closed
+    }
+
+    private(set) var phase = Phase.idle
+    /// Until when requests wait for the node, which has no connection or has stalled; nil while it answers.
+    private(set) var expectedBack: Instant?
+    private(set) var dialledAt = Instant(nanoseconds: 0)
+    /// Nil before the first connection.
+    private var connectedAt: Instant?
+    /// The dials and short connections that have failed in a row.
+    private var failures = 0
+    /// Whether no connection has ended yet, and no dial has failed.
+    private(set) var isFirstDial = true
+    /// The first error in answer to the handshake that is under way.
+    private(set) var handshakeError: String?
+    /// Nil while there is a connection, and before the first one.
+    private var reportedOutage: Outage?
+
+    var isReady: Bool { if case .ready = phase { true } else { false } }
+
+    var connection: ConnectionID? {
+        switch phase {
+        case .connecting(let connection, _), .ready(let connection): connection
+        case .idle, .backingOff, .closed: nil
+        }
+    }
+
+    /// When the dial times out, or the next one begins.
+    var deadline: Instant {
+        switch phase {
+        case .connecting(_, let end), .backingOff(let end, _): end
+        case .idle, .ready, .closed: .distantFuture
+        }
+    }
+
+    var firstDialDeadline: Instant? { isFirstDial && deadline < .distantFuture ? deadline : nil }
+
+    /// Returns false if the node is connected, being dialled, or shut down.
+    mutating func beginDial(_ connection: ConnectionID, at context: borrowing Context) -> Bool {
+        guard self.connection == nil, phase != .closed else { return false }
+        phase = .connecting(connection, deadline: context.now + context.parameters.connectTimeout)
+        dialledAt = context.now
+        handshakeError = nil
+        beginOutage(at: context)
+        return true
+    }
+
+    mutating func recordHandshakeError(_ text: String, on connection: ConnectionID) {
+        if case .connecting(connection, _) = phase, handshakeError == nil { handshakeError = text }
+    }
+
+    mutating func becomeReady(_ connection: ConnectionID, at now: Instant) {
+        phase = .ready(connection)
+        connectedAt = now
+        reportedOutage = nil
+        endOutage()
+    }
+
+    mutating func beginOutage(at context: borrowing Context) {
+        if expectedBack == nil { expectedBack = context.now + context.parameters.reconnectWait }
+    }
+
+    mutating func endOutage() { expectedBack = nil }
+
+    /// Plans the next dial. Returns whether to report the outage, because it has begun or is of another kind than before.
+    mutating func backOff(reason: String, kind: Outage, at context: inout Context) -> Bool {
+        if isReady, let connectedAt, Limits.isProven(connectedAt: connectedAt, at: context.now) { failures = 0 }
+        // The pause counts from the start of a dial, so that one which hangs does not cost a holder its time to reclaim.
+        let pauseStart = isReady ? context.now : dialledAt
+        let delay = min(Limits.reconnectDelay(after: failures, random: context.random()), context.policy.probeInterval)
+        phase = .backingOff(until: max(pauseStart + delay, context.now), reason: reason)
+        beginOutage(at: context)
+        // For all that a new process knows, the outage is old.
+        let wasNeverReached = connectedAt == nil && kind != .notReady
+        if kind == .denied || wasNeverReached { expectedBack = .distantPast }
+        failures += 1
+        isFirstDial = false
+        let isNew = kind.reported != reportedOutage
+        reportedOutage = kind.reported
+        return isNew
+    }
+
+    mutating func close() {
+        precondition(connection == nil, "a node is disconnected before it is closed")
+        phase = .closed
+    }
+}

@@ -1,0 +1,42 @@
+/// A command that one node has not answered yet.
+struct PendingCommand: Sendable {
+    /// A class that never changes, so that all nodes of a broadcast share one copy.
+    final class Content: Sendable {
+        let command: Command
+        let purpose: Purpose
+        /// Whose quarantine applies.
+        let workload: Workload
+
+        init(_ command: consuming Command, purpose: Purpose = .none, for workload: Workload = .request) {
+            self.command = command
+            self.purpose = purpose
+            self.workload = workload
+        }
+
+        /// Whether it renews a key, or reclaims one for a renewal.
+        var isRenewal: Bool { if case .extend = purpose { true } else { command.isExtension } }
+    }
+
+    let content: Content
+    /// Nil if no broadcast waits for it.
+    let broadcast: BroadcastID?
+    var sentAt: Instant
+    var deadline: Instant
+
+    var purpose: Purpose { content.purpose }
+    var command: Command {
+        @inline(__always) _read { yield content.command }
+    }
+
+    /// A command that is sent now, and times out after the node timeout.
+    init(
+        _ command: consuming Command, purpose: Purpose = .none, broadcast: BroadcastID? = nil,
+        for workload: Workload = .request,
+        at context: borrowing Context
+    ) {
+        content = Content(command, purpose: purpose, for: workload)
+        self.broadcast = broadcast
+        sentAt = context.now
+        deadline = context.now + context.parameters.nodeTimeout
+    }
+}
