@@ -142,7 +142,7 @@ final class SQLLink {
     }
 
     private func identified(_ handshake: Handshake) {
-        if case .unfit(let reason) = handshake { return end(reason, .denied) }
+        if case .unfit(let reason) = handshake { return end(reason, .turnedAway) }
         phase = .idle
         handler(.connected(handshake))
     }
