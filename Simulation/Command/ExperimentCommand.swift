@@ -5,16 +5,19 @@ import RedlockSimulation
 enum ExperimentCommand {
     private static let axesAndSeeds = [
         Option(
-            "vary", .text("NAME=A,B,..."),
-            "an axis; at most two. NAME is an option below, or a part of a fault, as in failover.for, failover.lag, "
+            "vary", value: .text("NAME=A,B,..."),
+            help:
+                "an axis; at most two. NAME is an option below, or a part of a fault, as in failover.for, failover.lag, "
                 + "kill.every, kill.node or skew.by"),
-        Option("seeds", .text("N"), "runs for each combination of values (50)"),
+        Option("seeds", value: .text("N"), help: "runs for each combination of values (50)"),
     ]
 
     static let subcommand = Subcommand(
         "experiment", operands: "[FILE]", summary: "compares settings over many runs, as a table, CSV and charts",
         options: axesAndSeeds + [
-            Option("out", .input("FOLDER"), "write results.csv, charts, timelines and index.html into this folder"),
+            Option(
+                "out", value: .input("FOLDER"),
+                help: "write results.csv, charts, timelines and index.html into this folder"),
             .jobs,
         ] + RunDescription.options,
         notes: """

@@ -7,7 +7,8 @@ enum ExploreCommand {
     static let subcommand = Subcommand(
         "explore", operands: "[NAME...]", summary: "tries a fault at every message of a few small runs",
         options: [
-            .init("depth", .text("N"), "deviations in a run: 1 to 4 (2)"), .mutant, .jobs, .timeLimit, .saveFolder,
+            .init("depth", value: .text("N"), help: "deviations in a run: 1 to 4 (2)"), .mutant, .jobs, .timeLimit,
+            .saveFolder,
         ],
         run: { try await run($0).rawValue })
 
@@ -28,7 +29,9 @@ enum ExploreCommand {
                     return total.failure == nil
                 },
                 add: { $0.add($1) })
-            if let failure = total.failure { return try report(failure, simulation, saveIn: arguments.value("save")) }
+            if let failure = total.failure {
+                return try report(failure, simulation: simulation, saveIn: arguments.value("save"))
+            }
             Console.say(
                 "\(simulation.name): \(Format.grouped(total.runs)) runs, \(Format.grouped(total.steps)) steps, depth \(depth), "
                     + (total.isCut ? "stopped at the time limit" : "complete")
@@ -48,7 +51,8 @@ enum ExploreCommand {
         return simulation
     }
 
-    private static func report(_ failure: Tally.Failure, _ simulation: SmallSimulation, saveIn folder: String?) throws
+    private static func report(_ failure: SweepTotals.Failure, simulation: SmallSimulation, saveIn folder: String?)
+        throws
         -> ExitCode
     {
         let violation = failure.violation

@@ -14,13 +14,13 @@ enum File {
 
     static func read(_ path: String) throws(Failure) -> [UInt8] {
         let descriptor = unsafe open(path, O_RDONLY)
-        guard descriptor >= 0 else { throw failure("cannot read", path) }
+        guard descriptor >= 0 else { throw failure("cannot read", path: path) }
         defer { close(descriptor) }
         var content: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 65_536)
         while true {
             let count = unsafe RedlockPlatform.read(descriptor, &buffer, buffer.count)
-            guard count >= 0 else { throw failure("cannot read", path) }
+            guard count >= 0 else { throw failure("cannot read", path: path) }
             guard count > 0 else { return content }
             content += buffer[..<count]
             guard content.count <= limit else { throw Failure(description: "\(path) has more than \(limit) bytes") }
@@ -33,14 +33,14 @@ enum File {
     static func write(_ text: String, to path: String) throws(Failure) {
         let temporary = path + ".partial"
         let descriptor = unsafe open(temporary, O_WRONLY | O_CREAT | O_TRUNC, 0o644)
-        guard descriptor >= 0 else { throw failure("cannot write", path) }
+        guard descriptor >= 0 else { throw failure("cannot write", path: path) }
         var bytes = Array(text.utf8)[...]
         while !bytes.isEmpty {
             let count = unsafe bytes.withUnsafeBytes {
                 unsafe RedlockPlatform.write(descriptor, $0.baseAddress, $0.count)
             }
             guard count > 0 else {
-                let failure = failure("cannot write", path)
+                let failure = failure("cannot write", path: path)
                 close(descriptor)
                 unsafe unlink(temporary)
                 throw failure
@@ -49,7 +49,7 @@ enum File {
         }
         close(descriptor)
         guard unsafe rename(temporary, path) == 0 else {
-            let failure = failure("cannot write", path)
+            let failure = failure("cannot write", path: path)
             unsafe unlink(temporary)
             throw failure
         }
@@ -58,7 +58,7 @@ enum File {
     /// Makes a folder, unless it exists. Throws if no file can be written there.
     static func makeFolder(_ path: String) throws(Failure) {
         guard unsafe mkdir(path, 0o755) == 0 || errno == EEXIST, unsafe access(path + "/.", W_OK) == 0 else {
-            throw failure("cannot create the folder", path)
+            throw failure("cannot create the folder", path: path)
         }
     }
 
@@ -67,7 +67,7 @@ enum File {
         (Folder.names(in: folder) ?? []).filter { $0.hasSuffix(".json") }.map { folder + "/" + $0 }
     }
 
-    private static func failure(_ what: String, _ path: String) -> Failure {
+    private static func failure(_ what: String, path: String) -> Failure {
         Failure(description: "\(what) \(path): \(unsafe String(cString: strerror(errno)))")
     }
 }

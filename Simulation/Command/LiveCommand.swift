@@ -10,9 +10,10 @@ enum LiveCommand {
         "live", operands: "[FILE]", summary: "runs the same description on real servers, in real time",
         options: RunDescription.options + RunCommand.outputs
             + [
-                Option("scenario", .text("NAME"), "run this scenario instead; `scenario list` has the names"),
-                Option("schedule", .input("FILE"), "run a saved schedule instead"), .stretch,
-                Option("compose", .input("FILE"), "use the running cluster of this compose file"), .tls,
+                Option(
+                    "scenario", value: .text("NAME"), help: "run this scenario instead; `scenario list` has the names"),
+                Option("schedule", value: .input("FILE"), help: "run a saved schedule instead"), .stretch,
+                Option("compose", value: .input("FILE"), help: "use the running cluster of this compose file"), .tls,
             ].under("Real servers"),
         notes: """
             It starts its own servers on this machine, so redis-server must be installed.
@@ -32,7 +33,8 @@ enum LiveCommand {
         let result = try LiveRunner.run(schedule, on: cluster, usesTLS: arguments.has("tls"))
         let command = CommandLine.arguments.dropFirst().map { $0.contains(" ") ? " '\($0)'" : " \($0)" }.joined()
         try RunCommand.present(
-            RunReport(schedule, result.outcome, result.trace, command: "redlock-sim" + command), arguments)
+            RunReport(schedule, outcome: result.outcome, trace: result.trace, command: "redlock-sim" + command),
+            arguments: arguments)
         Console.say(["", "This machine delayed the faults by at most \(Format.measured(result.lateness))."])
         if schedule.options.load == nil { Console.say(result.notes) }
         Console.say(result.leaks.map { "leak: \($0)" })
@@ -55,11 +57,12 @@ enum LiveCommand {
         if let path = arguments.value("schedule") { return try RedlockSim.schedule(at: path) }
         let description = try RunDescription(lines.lines)
         try description.refuse(["mutant"], because: "real clients run the library as it ships")
-        return try description.settings["profile"] == nil ? description.schedule() : soak(description, arguments)
+        return try description.settings["profile"] == nil
+            ? description.schedule() : soak(description, arguments: arguments)
     }
 
     /// Draws the faults of a profile that these servers can have.
-    private static func soak(_ description: RunDescription, _ arguments: Arguments) throws -> Schedule {
+    private static func soak(_ description: RunDescription, arguments: Arguments) throws -> Schedule {
         var options = SimulationOptions.soak
         // Each transaction waits for the disk, and all servers share this machine.
         if description.settings["store"] != nil {

@@ -16,7 +16,7 @@ enum LiveScenarioCommand {
         var error: String?
     }
 
-    static func run(_ scenarios: [Scenario], _ arguments: Arguments) throws -> ExitCode {
+    static func run(_ scenarios: [Scenario], arguments: Arguments) throws -> ExitCode {
         let times = try arguments.number("times", 1...1_000, otherwise: 1)
         let stretch = Int64(try arguments.number("stretch", 1...100, otherwise: Int(Schedule.usualStretch)))
         let jobs = try arguments.number("jobs", 1...64, otherwise: 4)
@@ -30,7 +30,7 @@ enum LiveScenarioCommand {
         let trials = Locked<[[Trial]]>(Array(repeating: [], count: live.count))
         onThreads(jobs, count: live.count * times) { number in
             let index = number % live.count
-            let trial = attempt(live[index], stretch, usesTLS: arguments.has("tls"))
+            let trial = attempt(live[index], stretch: stretch, usesTLS: arguments.has("tls"))
             trials.withLock { $0[index].append(trial) }
             let done = trials.withLock { $0.reduce(0) { $0 + $1.count } }
             Console.progress("\(done) of \(live.count * times)")
@@ -39,10 +39,10 @@ enum LiveScenarioCommand {
         for scenario in scenarios {
             if let obstacle = scenario.obstacle { Console.say("not live  \(scenario.name): \(obstacle)") }
         }
-        return report(live, trials.withLock { $0 }, times)
+        return report(live, trials: trials.withLock { $0 }, times: times)
     }
 
-    private static func attempt(_ scenario: Scenario, _ stretch: Int64, usesTLS: Bool) -> Trial {
+    private static func attempt(_ scenario: Scenario, stretch: Int64, usesTLS: Bool) -> Trial {
         var trial = Trial()
         for _ in 0..<tries where !Interruption.isWanted {
             do {
@@ -60,7 +60,7 @@ enum LiveScenarioCommand {
         return trial
     }
 
-    private static func report(_ scenarios: [Scenario], _ trials: [[Trial]], _ times: Int) -> ExitCode {
+    private static func report(_ scenarios: [Scenario], trials: [[Trial]], times: Int) -> ExitCode {
         let width = scenarios.reduce(0) { max($0, $1.name.count) }
         func row(_ cells: [String]) -> String {
             let padded = zip(cells, [width, 17, 17]).map { cell, width in

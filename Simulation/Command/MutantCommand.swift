@@ -7,8 +7,8 @@ enum MutantCommand {
     static let subcommand = Subcommand(
         "mutants", operands: "[NAME...]", summary: "breaks one rule at a time, and checks that this is noticed",
         options: [
-            .init("budget", .text("N"), "most seeds for each rule (2000)"), .saveFolder,
-            .init("list", "print all rules that can be broken"),
+            .init("budget", value: .text("N"), help: "most seeds for each rule (2000)"), .saveFolder,
+            .init("list", help: "print all rules that can be broken"),
         ],
         choices: Mutant.all.map(\.name),
         run: { try run($0).rawValue })
@@ -27,7 +27,7 @@ enum MutantCommand {
             guard let kill = search.kill else {
                 survivors += 1
                 Console.say(
-                    "\(Console.styled("SURVIVED", .bad)) \(mutant.name): \(mutant.summary); \(search.runs) seeds"
+                    "\(Console.styled("SURVIVED", style: .bad)) \(mutant.name): \(mutant.summary); \(search.runs) seeds"
                 )
                 continue
             }

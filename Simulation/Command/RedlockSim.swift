@@ -11,7 +11,7 @@ enum RedlockSim {
             Exit code of a run: 0 within the guarantee, 2 outside the guarantee,
             1 a bug in exclusion, 3 a bug in progress, 64 wrong usage.
             """,
-        [
+        subcommands: [
             RunCommand.subcommand, ExperimentCommand.subcommand, RunCommand.faults, ScenarioCommand.subcommand,
             LiveCommand.subcommand,
         ],
@@ -57,18 +57,20 @@ enum RedlockSim {
 
 /// Options that several subcommands take.
 extension Option {
-    static let jobs = Option("jobs", .text("J"), "number of threads (one for each core: \(Parallel.cores))")
-    static let mutant = Option("mutant", .text("NAME"), "break this rule; `mutants --list` names the rules")
-    static let timeLimit = Option("time-limit", .text("TIME"), "stop after this time: 60s, 2m")
+    static let jobs = Option(
+        "jobs", value: .text("J"), help: "number of threads (one for each core: \(Parallel.cores))")
+    static let mutant = Option(
+        "mutant", value: .text("NAME"), help: "break this rule; `mutants --list` names the rules")
+    static let timeLimit = Option("time-limit", value: .text("TIME"), help: "stop after this time: 60s, 2m")
     static let stretch = Option(
-        "stretch", .text("S"), "slow real runs down by this factor (\(Schedule.usualStretch))")
-    static let tls = Option("tls", "connect the clients by TLS")
-    static let saveFolder = Option("save", .outputFolder("FOLDER"), "save the schedules of failures")
+        "stretch", value: .text("S"), help: "slow real runs down by this factor (\(Schedule.usualStretch))")
+    static let tls = Option("tls", help: "connect the clients by TLS")
+    static let saveFolder = Option("save", value: .outputFolder("FOLDER"), help: "save the schedules of failures")
     static let saveFile = Option(
-        "save", .output("FILE"), "save the run in the internal format of `replay` and `shrink`")
-    static let trace = Option("trace", .output("FILE"), "write every step as a line of JSON")
-    static let html = Option("html", .output("FILE"), "write the timeline as a web page")
-    static let json = Option("json", .output("FILE"), "write the result as JSON")
+        "save", value: .output("FILE"), help: "save the run in the internal format of `replay` and `shrink`")
+    static let trace = Option("trace", value: .output("FILE"), help: "write every step as a line of JSON")
+    static let html = Option("html", value: .output("FILE"), help: "write the timeline as a web page")
+    static let json = Option("json", value: .output("FILE"), help: "write the result as JSON")
 }
 
 extension Console {
@@ -77,11 +79,11 @@ extension Console {
     }
     /// Red for a violation, green for a run that held. An inconclusive run is neutral: it is no evidence against the
     /// library.
-    static func styled(_ text: String, _ verdict: Verdict) -> String {
+    static func styled(_ text: String, verdict: Verdict) -> String {
         switch verdict {
-        case .held: styled(text, .good)
-        case .inconclusive: styled(text, .strong)
-        case .violated: styled(text, .bad)
+        case .held: styled(text, style: .good)
+        case .inconclusive: styled(text, style: .strong)
+        case .violated: styled(text, style: .bad)
         }
     }
 }

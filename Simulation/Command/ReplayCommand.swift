@@ -9,13 +9,13 @@ enum ReplayCommand {
         run: { arguments in
             let path = try file(arguments)
             let outcome = try RunCommand.simulate(
-                RedlockSim.schedule(at: path), command: "redlock-sim replay \(path)", arguments)
+                RedlockSim.schedule(at: path), command: "redlock-sim replay \(path)", arguments: arguments)
             return ExitCode(outcome).rawValue
         })
 
     static let shrink = Subcommand(
         "shrink", operands: "FILE", summary: "reduces a failing schedule to what it needs",
-        options: [.init("output", short: "o", .output("FILE"), "write the reduced schedule to this file")],
+        options: [.init("output", short: "o", value: .output("FILE"), help: "write the reduced schedule to this file")],
         run: { try shrink($0).rawValue })
 
     private static func shrink(_ arguments: Arguments) throws -> ExitCode {

@@ -8,7 +8,9 @@ enum RunCommand {
 
     static let subcommand = Subcommand(
         "run", operands: "[FILE]", summary: "simulates one run with your faults, and says what happened",
-        options: RunDescription.options + outputs + [.missing("schedule", "use `redlock-sim replay FILE`")],
+        options: RunDescription.options + outputs + [
+            .missing("schedule", replacement: "use `redlock-sim replay FILE`")
+        ],
         notes: """
             \(DescriptionLines.help)
 
@@ -18,7 +20,8 @@ enum RunCommand {
             """,
         run: { arguments in
             let description = try DescriptionLines(arguments).description()
-            return try ExitCode(simulate(description.schedule(), command: description.command(), arguments)).rawValue
+            return try ExitCode(simulate(description.schedule(), command: description.command(), arguments: arguments))
+                .rawValue
         })
 
     static let faults = Subcommand(
@@ -28,18 +31,19 @@ enum RunCommand {
             return 0
         })
 
-    static func simulate(_ schedule: Schedule, command: String, _ arguments: Arguments) throws -> Outcome {
+    static func simulate(_ schedule: Schedule, command: String, arguments: Arguments) throws -> Outcome {
         Console.say(Explanation.lines(schedule))
         var simulation = Simulation(schedule, tracing: arguments.has("trace") || arguments.has("html"))
         let outcome = simulation.run()
-        try present(RunReport(schedule, outcome, simulation.trace, command: command), arguments)
+        try present(
+            RunReport(schedule, outcome: outcome, trace: simulation.trace, command: command), arguments: arguments)
         return outcome
     }
 
     /// Prints a report, and writes the files that were asked for.
-    static func present(_ report: RunReport, _ arguments: Arguments) throws {
-        Console.say(["", Console.styled(report.headline + ".", .strong)] + report.details)
-        Console.say(Page.wrapped(report.verdict).map { Console.styled($0, report.outcome.verdict) })
+    static func present(_ report: RunReport, arguments: Arguments) throws {
+        Console.say(["", Console.styled(report.headline + ".", style: .strong)] + report.details)
+        Console.say(Page.wrapped(report.verdict).map { Console.styled($0, verdict: report.outcome.verdict) })
         try arguments.write(report.json.pretty, toFileOf: "json")
         try arguments.write(report.schedule.json.pretty, toFileOf: "save")
         try arguments.write(report.trace.map { $0.json.text + "\n" }.joined(), toFileOf: "trace")

@@ -7,10 +7,10 @@ enum ScenarioCommand {
         "scenario", operands: "list | run NAME... | run --all",
         summary: "runs well-known situations, such as Kleppmann's pause",
         options: [
-            .init("all", "run all scenarios"), .json, .trace, .html, .saveFile,
-            .init("live", "run on real servers and processes too, and compare"),
-            .init("times", .text("N"), "with --live: runs of each scenario (1)"),
-            .init("jobs", .text("J"), "with --live: concurrent runs (4)"), .stretch, .tls,
+            .init("all", help: "run all scenarios"), .json, .trace, .html, .saveFile,
+            .init("live", help: "run on real servers and processes too, and compare"),
+            .init("times", value: .text("N"), help: "with --live: runs of each scenario (1)"),
+            .init("jobs", value: .text("J"), help: "with --live: concurrent runs (4)"), .stretch, .tls,
         ],
         choices: ["list", "run"] + Scenario.all.map(\.name),
         run: { arguments in
@@ -21,19 +21,21 @@ enum ScenarioCommand {
                 list()
                 return 0
             case "run":
-                let scenarios = try chosen(words.dropFirst(), arguments)
-                guard !arguments.has("live") else { return try LiveScenarioCommand.run(scenarios, arguments).rawValue }
+                let scenarios = try chosen(words.dropFirst(), arguments: arguments)
+                guard !arguments.has("live") else {
+                    return try LiveScenarioCommand.run(scenarios, arguments: arguments).rawValue
+                }
                 for option in ["times", "jobs", "stretch", "tls"] where arguments.has(option) {
                     throw UsageError("--\(option) needs --live")
                 }
-                return try run(scenarios, arguments).rawValue
+                return try run(scenarios, arguments: arguments).rawValue
             default:
                 throw UsageError("write `scenario list` or `scenario run NAME`")
             }
         })
 
     /// Returns the named scenarios, or all of them.
-    private static func chosen(_ names: ArraySlice<String>, _ arguments: Arguments) throws -> [Scenario] {
+    private static func chosen(_ names: ArraySlice<String>, arguments: Arguments) throws -> [Scenario] {
         if arguments.has("all") {
             guard names.isEmpty else { throw UsageError("give either --all or names") }
             return Scenario.all
@@ -49,7 +51,7 @@ enum ScenarioCommand {
         Console.say(groups + ["To see one: redlock-sim scenario run NAME --html run.html"])
     }
 
-    private static func run(_ scenarios: [Scenario], _ arguments: Arguments) throws -> ExitCode {
+    private static func run(_ scenarios: [Scenario], arguments: Arguments) throws -> ExitCode {
         if scenarios.count > 1, let output = RunCommand.outputs.map(\.name).first(where: arguments.has) {
             throw UsageError("--\(output) needs a single scenario")
         }
@@ -59,11 +61,11 @@ enum ScenarioCommand {
                 scenarios.count > 1
                 ? scenario.schedule.simulate()
                 : try RunCommand.simulate(
-                    scenario.schedule, command: "redlock-sim scenario run \(scenario.name)", arguments)
+                    scenario.schedule, command: "redlock-sim scenario run \(scenario.name)", arguments: arguments)
             let differences = scenario.check(outcome)
             guard !differences.isEmpty else { continue }
             unexpected += 1
-            Console.say([Console.styled("FAILED \(scenario.name)", .bad)] + differences.map { "  " + $0 })
+            Console.say([Console.styled("FAILED \(scenario.name)", style: .bad)] + differences.map { "  " + $0 })
         }
         Console.say(
             "\(scenarios.count - unexpected) of \(Format.count(scenarios.count, "scenario")) ended as expected.")

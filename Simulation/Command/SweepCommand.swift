@@ -5,12 +5,12 @@ import RedlockSimulation
 /// `sweep` and `determinism`: run one description with many seeds, to find bugs.
 enum SweepCommand {
     private static let options =
-        [Option("seeds", .text("N"), "number of runs (1000)"), .jobs, .timeLimit] + RunDescription.options
+        [Option("seeds", value: .text("N"), help: "number of runs (1000)"), .jobs, .timeLimit] + RunDescription.options
 
     static let sweep = Subcommand(
         "sweep", operands: "[FILE]", summary: "searches many random runs for bugs",
         options: options + [
-            .init("regressions", .input("FOLDER"), "first replay the schedules in this folder"), .json,
+            .init("regressions", value: .input("FOLDER"), help: "first replay the schedules in this folder"), .json,
             .saveFolder,
         ],
         notes: "Without a workload or a fault, it uses --profile tolerated.",
@@ -48,7 +48,7 @@ enum SweepCommand {
         let limit = try arguments.time("time-limit") ?? .seconds(Int64.max)
         let tally = try await Parallel.run(
             count: arguments.number("seeds", 1...1_000_000_000, otherwise: 1_000), of: "runs",
-            jobs: RedlockSim.jobs(arguments), start: Tally(),
+            jobs: RedlockSim.jobs(arguments), start: SweepTotals(),
             work: { number, tally in
                 let schedule = try description.setting("seed", to: String(first + UInt64(number))).schedule()
                 Sweep.run(schedule, repeating: UInt64(number).isMultiple(of: repeated), into: &tally)

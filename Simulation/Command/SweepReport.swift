@@ -5,7 +5,7 @@ import RedlockSimulation
 /// The result of a sweep, for people and for machines.
 struct SweepReport {
     let description: RunDescription
-    let tally: Tally
+    let tally: SweepTotals
     let elapsed: Duration
 
     var exitCode: ExitCode {
@@ -14,7 +14,7 @@ struct SweepReport {
         return tally.isVacuous ? .inconclusive : .asExpected
     }
 
-    private var bugs: [Tally.Failure] { tally.violated.sorted { $0.schedule.seed < $1.schedule.seed } }
+    private var bugs: [SweepTotals.Failure] { tally.violated.sorted { $0.schedule.seed < $1.schedule.seed } }
     /// The situations that the profile should have reached.
     private var missedMarks: [String] { (try? tally.marks.missing(in: description.profile()).map(\.words)) ?? [] }
 
@@ -30,8 +30,10 @@ struct SweepReport {
         let overlap = tally.seedsWithOverlap.sorted().prefix(1).flatMap {
             ["A run with two holders:", command(seed: $0)]
         }
-        return [[Console.styled(headline, .strong)], findings, overlap, breaches, nondeterminism, [""], coverage]
-            .flatMap { $0 }
+        return [
+            [Console.styled(headline, style: .strong)], findings, overlap, breaches, nondeterminism, [""], coverage,
+        ]
+        .flatMap { $0 }
     }
 
     var nondeterminism: [String] {
@@ -92,7 +94,7 @@ struct SweepReport {
             "runs_with_overlap": JSON(tally.seedsWithOverlap.count), "runs_with_bug": JSON(bugs.count),
             "runs_outside_guarantee": JSON(tally.inconclusive.count),
             "nondeterministic": JSON(tally.nondeterministic.count), "grants": JSON(tally.grants),
-            "checked": .object(Oracle.allCases.map { JSON.Member($0.rawValue, JSON(tally.checked(by: $0))) }),
+            "checked": .object(Oracle.allCases.map { JSON.Member($0.rawValue, value: JSON(tally.checked(by: $0))) }),
             "least_margins": .array(tally.margins.map { JSON($0) }), "missed": .array(missedMarks.map { .string($0) }),
             "hash": .string(String(tally.hash, radix: 16)), "failures": .array(failures),
         ])

@@ -5,9 +5,9 @@ import RedlockServers
 struct Contender: Sendable {
     let name: String
     let redlock: Redlock
-    private let timeline: Timeline
+    private let timeline: Transcript
 
-    init(_ name: String, _ cluster: LocalCluster, _ timeline: Timeline) throws {
+    init(_ name: String, cluster: LocalCluster, timeline: Transcript) throws {
         self.name = name
         self.timeline = timeline
         var configuration = Redlock.Configuration()
@@ -25,7 +25,7 @@ struct Contender: Sendable {
                     timeline.say("\(name) is done with the work")
                 } catch {
                     timeline.say(
-                        "\(name) stops working, \(Timeline.text(lease.validUntil - .now)) before the lease expires")
+                        "\(name) stops working, \(Transcript.text(lease.validUntil - .now)) before the lease expires")
                 }
             }
         } catch let error as RedlockError {

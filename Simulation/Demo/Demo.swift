@@ -38,12 +38,12 @@ struct Demo {
             print("the demo cannot start its servers: \(error); `make demo` installs what is missing")
             exit(1)
         }
-        let timeline = Timeline(nodes: cluster.urls.count)
+        let timeline = Transcript(nodes: cluster.urls.count)
         timeline.introduce(cluster, resource: resource, ttl: ttl)
 
-        let anna = try Contender("Anna", cluster, timeline)
-        let bert = try Contender("Bert", cluster, timeline)
-        try await play(cluster, timeline, anna, bert)
+        let anna = try Contender("Anna", cluster: cluster, timeline: timeline)
+        let bert = try Contender("Bert", cluster: cluster, timeline: timeline)
+        try await play(cluster, timeline: timeline, anna, bert)
         await anna.redlock.shutdown()
         await bert.redlock.shutdown()
         cluster.stop()
@@ -51,7 +51,7 @@ struct Demo {
     }
 
     private static func play(
-        _ cluster: LocalCluster, _ timeline: Timeline, _ anna: Contender, _ bert: Contender
+        _ cluster: LocalCluster, timeline: Transcript, _ anna: Contender, _ bert: Contender
     ) async throws {
         timeline.scene(
             "New servers look like servers that have lost their locks, so Anna waits out a short quarantine.")

@@ -4,7 +4,7 @@ import RedlockPlatform
 import RedlockServers
 
 /// The output of the demo, line by line: the time, the contender, the event, and the vote of each node.
-final class Timeline: Sendable {
+final class Transcript: Sendable {
     private struct State {
         var inside: [String] = []
         var lastRetry: [String: String] = [:]
@@ -35,11 +35,11 @@ final class Timeline: Sendable {
     }
 
     func scene(_ text: String) {
-        print("\n" + Console.styled(text, .strong))
+        print("\n" + Console.styled(text, style: .strong))
         fflush(nil)
     }
 
-    func say(_ text: String) { line("", String(repeating: " ", count: nodes), text) }
+    func say(_ text: String) { line("", votes: String(repeating: " ", count: nodes), text: text) }
 
     /// Notes that a contender has the lock. The demo fails if two contenders have it at once.
     func enter(_ name: String) {
@@ -62,15 +62,17 @@ final class Timeline: Sendable {
     func show(_ event: Redlock.Event, of name: String) {
         let left = event.remaining.map { Self.text($0) } ?? ""
         switch event.kind {
-        case .acquired: line(name, votes(event), "ACQUIRED, valid for \(left)")
-        case .renewed: line(name, votes(event), "renewed, valid for \(left)")
+        case .acquired: line(name, votes: votes(event), text: "ACQUIRED, valid for \(left)")
+        case .renewed: line(name, votes: votes(event), text: "renewed, valid for \(left)")
         case .renewalFailed:
-            if isNew(event, of: name) { line(name, votes(event), "renewal failed; retrying. Valid for \(left)") }
-        case .lost: line(name, votes(event), "LOST, \(left) before the lease expires: \(event.reason)")
-        case .released: line(name, String(repeating: " ", count: nodes), "released")
-        case .refused: line(name, votes(event), "REFUSED: \(event.reason)")
+            if isNew(event, of: name) {
+                line(name, votes: votes(event), text: "renewal failed; retrying. Valid for \(left)")
+            }
+        case .lost: line(name, votes: votes(event), text: "LOST, \(left) before the lease expires: \(event.reason)")
+        case .released: line(name, votes: String(repeating: " ", count: nodes), text: "released")
+        case .refused: line(name, votes: votes(event), text: "REFUSED: \(event.reason)")
         case .retry:
-            if isNew(event, of: name) { line(name, votes(event), "retrying: \(event.reason)") }
+            if isNew(event, of: name) { line(name, votes: votes(event), text: "retrying: \(event.reason)") }
         default: break
         }
         if event.kind == .acquired || event.kind == .refused {
@@ -100,7 +102,7 @@ final class Timeline: Sendable {
         }.joined()
     }
 
-    private func line(_ name: String, _ votes: String, _ text: String) {
+    private func line(_ name: String, votes: String, text: String) {
         let milliseconds = Int((start.duration(to: .now) / .milliseconds(1)).rounded())
         let seconds = "\(milliseconds / 1_000).\(String(1_000 + milliseconds % 1_000).dropFirst())"
         let columns = String(repeating: " ", count: max(0, 7 - seconds.count)) + seconds + " s"

@@ -22,14 +22,14 @@ package enum ClientProcess {
         let options = schedule.options
         let output = Output()
         let nodes = urls.compactMap { if case .string(let url) = $0 { url } else { nil } }
-        let lookout = Lookout(nodes: nodes, output)
+        let lookout = Lookout(nodes: nodes, output: output)
         var settings = configuration.redlock
         settings.observe { lookout.see($0) }
         let redlock = try Redlock(nodes: nodes, configuration: settings)
         let contenders = (0..<options.workersPerClient).map { worker in
             Contender(
-                worker, redlock, options,
-                Randomness(seed: UInt64(bitPattern: seed), .workload, worker), output)
+                worker, redlock: redlock, options: options,
+                using: Randomness(seed: UInt64(bitPattern: seed), purpose: .workload, index: worker), output: output)
         }
         lookout.contenders = contenders
         var work: [Task<Void, Never>] = []
@@ -89,7 +89,7 @@ package enum ClientProcess {
 
     /// The argument with which a client process starts.
     static func configuration(
-        nodes: [String], seed: UInt64, schedule: RedlockSimulation.Schedule, _ client: ClientConfiguration
+        nodes: [String], seed: UInt64, schedule: RedlockSimulation.Schedule, client: ClientConfiguration
     ) -> String {
         JSON.record([
             "nodes": .array(nodes.map { .string($0) }), "seed": .number(Int64(bitPattern: seed)),
@@ -124,7 +124,7 @@ private final class Lookout: @unchecked Sendable {
     /// Set before any lock is requested.
     var contenders: [Contender] = []
 
-    init(nodes: [String], _ output: Output) {
+    init(nodes: [String], output: Output) {
         self.nodes = nodes
         self.output = output
     }

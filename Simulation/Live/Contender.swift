@@ -36,7 +36,7 @@ final class Contender: Sendable {
     private let output: Output
     private let state: Locked<State>
 
-    init(_ number: Int, _ redlock: Redlock, _ options: SimulationOptions, _ random: Randomness, _ output: Output) {
+    init(_ number: Int, redlock: Redlock, options: SimulationOptions, using random: Randomness, output: Output) {
         self.number = number
         self.redlock = redlock
         self.options = options
@@ -47,7 +47,7 @@ final class Contender: Sendable {
     private static let holdNumbers = Locked(0)
 
     private func report(
-        _ kind: ClientReport.Kind, _ holding: Holding?, at: Int64 = MachineClock.now(), value: Int64 = 0,
+        _ kind: ClientReport.Kind, holding: Holding?, at: Int64 = MachineClock.now(), value: Int64 = 0,
         other: Int64 = 0, text: String = ""
     ) {
         var report = ClientReport(kind, at: at, worker: number)
@@ -65,11 +65,11 @@ final class Contender: Sendable {
         state.withLock { state in
             guard !state.isAcquiring, state.holding == nil, !state.isStopping else { return }
             state.isAcquiring = true
-            state.request = Task { await ask(resource, ttl, wait, autoRenew) }
+            state.request = Task { await ask(resource, ttl: ttl, wait: wait, autoRenew: autoRenew) }
         }
     }
 
-    private func ask(_ resource: Int, _ ttl: Int64, _ wait: Int64, _ autoRenew: Bool) async {
+    private func ask(_ resource: Int, ttl: Int64, wait: Int64, autoRenew: Bool) async {
         var asked = ClientReport(.asked, at: MachineClock.now(), worker: number)
         asked.resource = resource
         asked.value = asked.at + wait
@@ -79,7 +79,7 @@ final class Contender: Sendable {
             let lease = try await redlock.acquire(
                 Resource(LiveKeys.key(of: resource)), ttl: .nanoseconds(ttl), waitingUpTo: .nanoseconds(wait),
                 autoRenew: autoRenew)
-            granted(lease, resource)
+            handleGrant(lease, resource: resource)
         } catch {
             var refused = ClientReport(.refused, at: MachineClock.now(), worker: number)
             refused.resource = resource
@@ -89,7 +89,7 @@ final class Contender: Sendable {
         }
     }
 
-    private func granted(_ lease: Lease, _ resource: Int) {
+    private func handleGrant(_ lease: Lease, resource: Int) {
         let now = MachineClock.now()
         let end = lease.validUntil.machineTime
         let hold = Self.holdNumbers.withLock { count in
@@ -102,12 +102,12 @@ final class Contender: Sendable {
             state.holding = holding
             state.reportedEnd = end
         }
-        report(.granted, holding, at: now, value: end, other: lease.fencingTokenIfAny ?? 0)
+        report(.granted, holding: holding, at: now, value: end, other: lease.fencingTokenIfAny ?? 0)
         Task {
             guard let loss = await lease.waitForLoss() else { return }
             let now = MachineClock.now()
             state.withLock { if $0.holding?.number == hold { $0.holding?.isLost = true } }
-            report(.lost, holding, at: now, value: lease.validUntil.machineTime, text: loss.message)
+            report(.lost, holding: holding, at: now, value: lease.validUntil.machineTime, text: loss.message)
         }
     }
 
@@ -119,15 +119,16 @@ final class Contender: Sendable {
 
     func extend(ttl: Int64) {
         guard let holding = state.withLock({ $0.holding }) else { return }
-        Task { await extend(holding, ttl) }
+        Task { await extend(holding, ttl: ttl) }
     }
 
-    private func extend(_ holding: Holding, _ ttl: Int64) async {
+    private func extend(_ holding: Holding, ttl: Int64) async {
         do throws(RedlockError) {
             let end = try await holding.lease.extend(ttl: .nanoseconds(ttl))
-            report(.extended, holding, value: end.machineTime)
+            report(.extended, holding: holding, value: end.machineTime)
         } catch {
-            report(.notExtended, holding, value: holding.lease.validUntil.machineTime, text: error.code.rawValue)
+            report(
+                .notExtended, holding: holding, value: holding.lease.validUntil.machineTime, text: error.code.rawValue)
         }
     }
 
@@ -144,9 +145,9 @@ final class Contender: Sendable {
                 return true
             }
             if isNew {
-                report(.extended, holding, value: end)
+                report(.extended, holding: holding, value: end)
             } else if !isExtended {
-                report(.notExtended, holding, value: end)
+                report(.notExtended, holding: holding, value: end)
             }
         }
     }
@@ -155,7 +156,7 @@ final class Contender: Sendable {
 
     /// Checks the lease, and writes `delay` later if enough of the validity is left.
     func write(in delay: Int64) {
-        guard let holding = state.withLock({ $0.holding }) else { return report(.writeRefused, nil) }
+        guard let holding = state.withLock({ $0.holding }) else { return report(.writeRefused, holding: nil) }
         guard check(holding) else { return }
         Task { await write(holding, checkedAt: MachineClock.now(), in: delay) }
     }
@@ -165,7 +166,7 @@ final class Contender: Sendable {
         guard !isLost, holding.lease.isValid,
             holding.lease.remaining.nanoseconds > Self.writeTime + max(Self.writeTime, options.checkToWrite)
         else {
-            report(.writeRefused, holding)
+            report(.writeRefused, holding: holding)
             return false
         }
         return true
@@ -173,7 +174,7 @@ final class Contender: Sendable {
 
     private func write(_ holding: Holding, checkedAt: Int64, in delay: Int64) async {
         if delay > 1_000_000 { try? await Task.sleep(for: .nanoseconds(delay)) }
-        report(.written, holding, value: checkedAt, other: checkedAt + delay)
+        report(.written, holding: holding, value: checkedAt, other: checkedAt + delay)
     }
 
     // MARK: Releasing
@@ -189,13 +190,13 @@ final class Contender: Sendable {
             return state.holding
         }
         guard let holding else { return }
-        report(.releasing, holding, value: holding.lease.validUntil.machineTime)
+        report(.releasing, holding: holding, value: holding.lease.validUntil.machineTime)
         await holding.lease.release()
         state.withLock { state in
             state.holding = nil
             state.isReleasing = false
         }
-        report(.released, holding)
+        report(.released, holding: holding)
     }
 
     // MARK: Following a load
@@ -229,7 +230,7 @@ final class Contender: Sendable {
         await think()
         while !isStopping {
             let (resource, ttl, wait, autoRenew, patience) = draw()
-            let request = Task { await ask(resource, ttl, wait, autoRenew) }
+            let request = Task { await ask(resource, ttl: ttl, wait: wait, autoRenew: autoRenew) }
             state.withLock { state in
                 state.isAcquiring = true
                 state.request = request
@@ -274,7 +275,7 @@ final class Contender: Sendable {
             if dice < 60 {
                 if check(holding) { await write(holding, checkedAt: MachineClock.now(), in: 0) }
             } else if dice < 80 {
-                await extend(holding, state.withLock { extensionTTL(&$0.random) })
+                await extend(holding, ttl: state.withLock { extensionTTL(&$0.random) })
             }
             try? await Task.sleep(for: .nanoseconds(min(pause, max(1, end - MachineClock.now()))))
         }

@@ -19,7 +19,7 @@ final class KeyWatch: Sendable {
     /// second. A busy server syncs when the second is over, and the scenarios with a loss of power need this.
     private let keepsBusy: Bool
 
-    init(_ node: LiveNode, _ options: SimulationOptions, _ history: LiveHistory) {
+    init(_ node: LiveNode, options: SimulationOptions, history: LiveHistory) {
         self.node = node
         self.options = options
         keepsBusy = options.persistence == .aofEverySecond
@@ -54,10 +54,12 @@ final class KeyWatch: Sendable {
             let to = MachineClock.now()
             switch answer {
             case .array(let values) where values.count == keys.count:
-                record(values, &known, at: from)
-                history.looked(at: node.index, LiveHistory.Look(from: from, to: to))
+                record(values, known: &known, at: from)
+                history.recordProbe(at: node.index, look: LiveHistory.Look(from: from, to: to))
                 count += 1
-                if count % Self.expiryPeriod == 0, let connection = client?.0 { checkExpiries(connection, values) }
+                if count % Self.expiryPeriod == 0, let connection = client?.0 {
+                    checkExpiries(connection, values: values)
+                }
             case nil: client = nil
             // Usually the node is loading its data. Nothing was seen.
             default: break
@@ -66,7 +68,7 @@ final class KeyWatch: Sendable {
         }
     }
 
-    private func record(_ values: [BlockingClient.Answer], _ known: inout [String], at time: Int64) {
+    private func record(_ values: [BlockingClient.Answer], known: inout [String], at time: Int64) {
         for (resource, value) in values.enumerated() {
             var ownerID = ""
             if case .string(let text) = value { ownerID = LiveKeys.ownerID(in: text) }
@@ -77,7 +79,7 @@ final class KeyWatch: Sendable {
     }
 
     /// Checks that every key expires, and not later than the library sets it.
-    private func checkExpiries(_ client: BlockingClient, _ values: [BlockingClient.Answer]) {
+    private func checkExpiries(_ client: BlockingClient, values: [BlockingClient.Answer]) {
         for case (let resource, .string(let value)) in values.enumerated() {
             let key = LiveKeys.key(of: resource)
             // The time may be that of a later key, unless the value is still the same.

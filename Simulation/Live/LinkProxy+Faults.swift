@@ -15,7 +15,7 @@ extension LinkProxy {
         of client: Int, seed: UInt64, resources: [[UInt8]: Int],
         seen: @escaping @Sendable (LinkProxy.Sight, Int64) -> Void
     ) throws {
-        var random = Randomness(seed: seed, .network, client)
+        var random = Randomness(seed: seed, purpose: .network, index: client)
         let tap = Tap(
             inspector: { node in
                 var sniffer = CommandSniffer()
@@ -43,14 +43,14 @@ extension LinkProxy {
         }
     }
 
-    func block(_ node: Int, _ direction: Fault.Direction = .both) {
+    func block(_ node: Int, direction: Fault.Direction = .both) {
         change(node) { link in
             if direction != .toClient { link.blocksToServer += 1 }
             if direction != .toNode { link.blocksToClient += 1 }
         }
     }
 
-    func unblock(_ node: Int, _ direction: Fault.Direction = .both) {
+    func unblock(_ node: Int, direction: Fault.Direction = .both) {
         change(node) { link in
             if direction != .toClient { link.blocksToServer -= 1 }
             if direction != .toNode { link.blocksToClient -= 1 }

@@ -100,7 +100,7 @@ final class LiveClient: @unchecked Sendable {
         }
         let configuration = ClientProcess.configuration(
             nodes: view.map { urls[$0] }, seed: seed &+ UInt64(index * 1_000 + epoch),
-            schedule: schedule, clientConfiguration)
+            schedule: schedule, client: clientConfiguration)
         let child: ChildProcess
         do {
             child = try ChildProcess(
@@ -117,13 +117,13 @@ final class LiveClient: @unchecked Sendable {
         if pauses > 0 { child.signal(SIGSTOP) }
         reader = Signal()
         runOnThread { [self, reader] in
-            read(output, epoch)
+            read(output, epoch: epoch)
             close(output)
             reader.send()
         }
     }
 
-    private func read(_ output: Int32, _ epoch: Int) {
+    private func read(_ output: Int32, epoch: Int) {
         var unread: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 65_536)
         while true {
@@ -134,13 +134,13 @@ final class LiveClient: @unchecked Sendable {
             while let end = unread.firstIndex(of: 0x0a) {
                 let line = String(decoding: unread[..<end], as: UTF8.self)
                 unread.removeFirst(end + 1)
-                if let report = ClientReport(line: line) { take(report, epoch) }
+                if let report = ClientReport(line: line) { take(report, epoch: epoch) }
             }
         }
         state.withLock { $0.hasEnded = true }
     }
 
-    private func take(_ report: ClientReport, _ epoch: Int) {
+    private func take(_ report: ClientReport, epoch: Int) {
         if report.kind == .ready { state.withLock { $0.isReady = true } }
         heard(LiveRecord(.report(report), at: report.at, client: index, epoch: epoch))
     }
@@ -189,7 +189,7 @@ final class LiveClient: @unchecked Sendable {
     private func bury(_ process: ChildProcess) {
         process.wait()
         let now = MachineClock.now()
-        reaper.ended(process)
+        reaper.forget(process)
         close(input)
         input = -1
         reader.wait()

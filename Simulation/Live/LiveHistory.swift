@@ -35,7 +35,7 @@ final class LiveHistory: Sendable {
         }
     }
 
-    func looked(at node: Int, _ look: Look) {
+    func recordProbe(at node: Int, look: Look) {
         state.withLock { $0.looks[node].append(look) }
     }
 

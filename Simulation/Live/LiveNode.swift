@@ -54,7 +54,7 @@ final class LiveNode: @unchecked Sendable {
             // A rewritten log would be another file, synced at another time.
             options: ["--auto-aof-rewrite-percentage", "0"], reaper: reaper)
         if index < options.nodeRates.count || !options.clientRates.isEmpty {
-            clock?.setRate(Self.baseRate(of: index, options))
+            clock?.setRate(Self.baseRate(of: index, options: options))
         }
     }
 
@@ -71,7 +71,7 @@ final class LiveNode: @unchecked Sendable {
     /// The rate of a node's wall clock at the start, in parts per billion. Only the rate between a node's clock and the
     /// clients' matters. A client's monotonic clock cannot be changed from outside, so the node's wall clock gets both
     /// rates.
-    static func baseRate(of index: Int, _ options: SimulationOptions) -> Int64 {
+    static func baseRate(of index: Int, options: SimulationOptions) -> Int64 {
         let own = index < options.nodeRates.count ? options.nodeRates[index] : 0
         return own - (options.clientRates.min() ?? 0)
     }
@@ -203,7 +203,7 @@ final class LiveNode: @unchecked Sendable {
         switch text.split(separator: " ").first {
         case "OOM": setMemory()
         case "READONLY": current.command("REPLICAOF", "127.0.0.1", "1")
-        default: configure("min-replicas-to-write", "1")
+        default: configure("min-replicas-to-write", value: "1")
         }
     }
 
@@ -211,7 +211,7 @@ final class LiveNode: @unchecked Sendable {
         switch text.split(separator: " ").first {
         case "OOM": setMemory()
         case "READONLY": current.command("REPLICAOF", "NO", "ONE")
-        default: configure("min-replicas-to-write", "0")
+        default: configure("min-replicas-to-write", value: "0")
         }
     }
 
@@ -229,11 +229,11 @@ final class LiveNode: @unchecked Sendable {
 
     private func setMemory() {
         let isShort = !shortages.isEmpty || errors.contains { $0.hasPrefix("OOM") }
-        configure("maxmemory-policy", (shortages.last ?? .noEviction).rawValue)
-        configure("maxmemory", isShort ? "1" : "0")
+        configure("maxmemory-policy", value: (shortages.last ?? .noEviction).rawValue)
+        configure("maxmemory", value: isShort ? "1" : "0")
     }
 
-    private func configure(_ name: String, _ value: String) {
+    private func configure(_ name: String, value: String) {
         current.command("CONFIG", "SET", name, value)
     }
 
@@ -244,8 +244,8 @@ final class LiveNode: @unchecked Sendable {
             (server as? LocalNode)?.setPersistence(.init(persistence))
             return
         }
-        configure("appendfsync", persistence == .aofAlways ? "always" : "everysec")
-        configure("appendonly", persistence.keepsLog ? "yes" : "no")
+        configure("appendfsync", value: persistence == .aofAlways ? "always" : "everysec")
+        configure("appendonly", value: persistence.keepsLog ? "yes" : "no")
     }
 
     /// Whether the server may have lost keys that it granted before it stopped.
@@ -306,8 +306,8 @@ final class LiveNode: @unchecked Sendable {
 
     /// Makes the server so short of memory, for a moment, that it evicts all the keys that it can.
     func evict() {
-        configure("maxmemory-policy", "allkeys-random")
-        configure("maxmemory", "1")
+        configure("maxmemory-policy", value: "allkeys-random")
+        configure("maxmemory", value: "1")
         setMemory()
     }
 

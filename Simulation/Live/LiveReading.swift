@@ -56,12 +56,12 @@ struct LiveReading {
         lives = Array(repeating: 0, count: schedule.options.clients)
         skews = Array(repeating: 0, count: schedule.options.clients)
         nodeClocks = (0..<schedule.options.nodes).map {
-            Clock(reading: 0, rate: LiveNode.baseRate(of: $0, schedule.options))
+            Clock(reading: 0, rate: LiveNode.baseRate(of: $0, options: schedule.options))
         }
         highestTokens = Array(repeating: 0, count: schedule.options.resources)
     }
 
-    func checked() -> LiveVerdict {
+    func check() -> LiveVerdict {
         var reading = self
         reading.read()
         var checker = Checker(schedule, evidence: .sights, tracing: true)
@@ -111,7 +111,7 @@ struct LiveReading {
     private mutating func take(_ record: LiveRecord) {
         let at = moment(record.at)
         switch record.content {
-        case .report(let report): take(report, record)
+        case .report(let report): take(report, record: record)
         case .clientGone:
             add(.clientEnded(record.client, HistoryRecord.crashed), at: record.at)
             trace.append(TraceRecord(.client, at: at, client: record.client, text: "its process is gone"))
@@ -167,7 +167,7 @@ struct LiveReading {
 
     // MARK: Reports
 
-    private mutating func take(_ report: ClientReport, _ record: LiveRecord) {
+    private mutating func take(_ report: ClientReport, record: LiveRecord) {
         let client = record.client
         if record.epoch > lives[client] {
             if lives[client] > 0 { begin(client, at: record.at) }
@@ -184,7 +184,7 @@ struct LiveReading {
         case .errorReply:
             verdict.outcome.marks.insert(.errorReply)
             return
-        case .granted: takeGrant(report, id, caller)
+        case .granted: takeGrant(report, id: id, caller: caller)
         case .refused:
             switch report.text {
             case "unavailable": verdict.outcome.marks.insert(.unavailable)
@@ -214,16 +214,16 @@ struct LiveReading {
         trace.append(
             TraceRecord(
                 kind, at: moment(report.at), client: client, worker: report.worker, resource: report.resource,
-                attempt: latestAttempt(client, report.resource), text: text))
+                attempt: latestAttempt(client, resource: report.resource), text: text))
     }
 
-    private func latestAttempt(_ client: Int, _ resource: Int) -> Int32 {
+    private func latestAttempt(_ client: Int, resource: Int) -> Int32 {
         latestAttempts[client * options.resources + resource] ?? -1
     }
 
     /// Adds a grant. If a process has several workers, the wire does not show which of them made an attempt. Of what goes to other
     /// stores than Redis, it shows nothing.
-    private mutating func takeGrant(_ report: ClientReport, _ id: LeaseID, _ caller: Int) {
+    private mutating func takeGrant(_ report: ClientReport, id: LeaseID, caller: Int) {
         verdict.outcome.grants += 1
         while verdict.outcome.grantsPerClient.count <= id.client { verdict.outcome.grantsPerClient.append(0) }
         verdict.outcome.grantsPerClient[id.client] += 1
@@ -233,7 +233,7 @@ struct LiveReading {
         add(
             .granted(
                 caller: caller, resource: report.resource,
-                attempt: showsAttempts ? latestAttempt(id.client, report.resource) : -1,
+                attempt: showsAttempts ? latestAttempt(id.client, resource: report.resource) : -1,
                 validUntil: instant(report.value), fencingToken: report.other > 0 ? report.other : nil, attempts: 0),
             at: report.at)
     }
@@ -254,21 +254,21 @@ struct LiveReading {
         }
         guard let lease = leases[id] else { return false }
         switch report.kind {
-        case .extended: extend(id, lease, to: report.value, at: report.at)
+        case .extended: extend(id, lease: lease, to: report.value, at: report.at)
         case .lost:
             verdict.outcome.marks.insert(report.at < report.value ? .lossTold : .lossByExpiry)
             add(.lost(caller: lease.caller, byMaximumHold: false, validUntil: instant(report.value)), at: report.at)
         case .releasing:
-            extend(id, lease, to: report.value, at: report.at)
+            extend(id, lease: lease, to: report.value, at: report.at)
             add(.releasing(caller: lease.caller), at: report.at)
-        case .written: write(report, lease)
+        case .written: write(report, lease: lease)
         case .writeRefused: add(.foundInvalid(grant: lease.grant), at: report.at)
         default: preconditionFailure("\(report.kind) does not befall a lease")
         }
         return true
     }
 
-    private mutating func extend(_ id: LeaseID, _ lease: Lease, to validUntil: Int64, at time: Int64) {
+    private mutating func extend(_ id: LeaseID, lease: Lease, to validUntil: Int64, at time: Int64) {
         guard moment(validUntil) > lease.validUntil else { return }
         let end = moment(validUntil)
         leases[id]?.validUntil = end
@@ -276,7 +276,7 @@ struct LiveReading {
     }
 
     /// Plays the protected resource, which refuses a write whose token is lower than one it has seen.
-    private mutating func write(_ report: ClientReport, _ lease: Lease) {
+    private mutating func write(_ report: ClientReport, lease: Lease) {
         add(.writeSent(grant: lease.grant, plannedAt: moment(report.other), isHeldUp: false), at: report.at)
         let isAccepted = lease.fencingToken == 0 || lease.fencingToken >= highestTokens[report.resource]
         if isAccepted, lease.fencingToken > 0 { highestTokens[report.resource] = lease.fencingToken }

@@ -66,7 +66,7 @@ extension LiveRun {
         switch fault.kind.target {
         case .node: for node in fault.nodes { onNode(node) { [self] in try begin(fault, node: node) } }
         case .client: for client in fault.clients { onClient(client) { [self] in try begin(fault, client: client) } }
-        case .link: forEachLink(of: fault) { begin(fault, $0, $1) }
+        case .link: forEachLink(of: fault) { begin(fault, proxy: $0, node: $1) }
         }
     }
 
@@ -76,7 +76,7 @@ extension LiveRun {
         switch fault.kind.target {
         case .node: for node in fault.nodes { onNode(node) { [self] in try end(fault, node: node) } }
         case .client: for client in fault.clients { onClient(client) { [self] in try end(fault, client: client) } }
-        case .link: forEachLink(of: fault) { end(fault, $0, $1) }
+        case .link: forEachLink(of: fault) { end(fault, proxy: $0, node: $1) }
         }
         history.add(LiveRecord(.faultEnded(index), at: MachineClock.now()))
     }
@@ -99,7 +99,7 @@ extension LiveRun {
         lateness.withLock { $0 = max($0, late) }
     }
 
-    private func trace(_ node: Int, _ text: String) {
+    private func trace(_ node: Int, text: String) {
         history.add(LiveRecord(.node(node, text), at: MachineClock.now()))
     }
 
@@ -109,7 +109,7 @@ extension LiveRun {
         switch fault.kind {
         case .nodeKill:
             nodes[node].kill(losingPower: false)
-            trace(node, "killed")
+            trace(node, text: "killed")
         case .nodeRestart: nodes[node].shutDown()
         case .nodeWipe:
             loseKeys(of: node, isSeen: true)
@@ -121,13 +121,13 @@ extension LiveRun {
             // Clients must not notice the loss of power: the proxy holds back the end of the connections.
             for client in clients { client.proxy.block(node) }
             nodes[node].kill(losingPower: true)
-            trace(node, "without power")
+            trace(node, text: "without power")
         case .nodePause: nodes[node].pause()
         case .nodeSlow: for client in clients { client.proxy.change(node) { $0.service += fault.amount } }
         case .fsyncStall: nodes[node].stallSync(by: fault.amount)
         case .nodeErrors: nodes[node].beginErrors(fault.text)
         case .nodeClockJump, .nodeClockStrobe: jump(node, by: fault.amount)
-        case .nodeClockRate: setRate(node, fault.amount)
+        case .nodeClockRate: setRate(node, rate: fault.amount)
         case .nodeFlush:
             loseKeys(of: node, isSeen: false)
             loseNumbers(of: node)
@@ -141,10 +141,10 @@ extension LiveRun {
             loseNumbers(of: node)
             nodes[node].failOver(promoting: fault.kind == .nodeFailover)
             routeClients(to: node)
-            trace(node, "a replica took its place")
+            trace(node, text: "a replica took its place")
         case .nodeSettings:
             nodes[node].setPersistence(SimulationOptions.Persistence(rawValue: fault.text) ?? .none)
-            trace(node, "keeps keys as \(fault.text) does")
+            trace(node, text: "keeps keys as \(fault.text) does")
         case .nodeInfoDenied: nodes[node].setInfoDenied(true)
         case .nodeMemory:
             let policy = Fault.EvictionPolicy(rawValue: fault.text) ?? .noEviction
@@ -164,7 +164,7 @@ extension LiveRun {
             let losesPower = fault.kind == .nodePowerLoss
             // Before the server is up. From its first answer on, other clients can get the keys that it lost.
             try nodes[node].restart { away in
-                trace(node, "up")
+                trace(node, text: "up")
                 if nodes[node].wasReplaced || nodes[node].forgets(losingPower: losesPower) {
                     let hadKeys = away < options.ttl + options.ttl / 10
                     if hadKeys { loseKeys(of: node, isSeen: true) }
@@ -183,13 +183,13 @@ extension LiveRun {
             nodes[node].promote()
             routeClients(to: node)
             history.add(LiveRecord(.promoted(node), at: MachineClock.now()))
-            trace(node, "promoted")
+            trace(node, text: "promoted")
         case .nodeSettings: nodes[node].setPersistence(options.persistence)
         case .nodeInfoDenied: nodes[node].setInfoDenied(false)
         case .nodeMemory: nodes[node].endShortage(Fault.EvictionPolicy(rawValue: fault.text) ?? .noEviction)
         case .nodeClockRate:
             let other = schedule.faults.inForce(fault.kind, on: node, at: fault.end)
-            setRate(node, other?.amount ?? LiveNode.baseRate(of: node, options))
+            setRate(node, rate: other?.amount ?? LiveNode.baseRate(of: node, options: options))
         default: break
         }
     }
@@ -212,24 +212,24 @@ extension LiveRun {
     func jump(_ node: Int, by amount: Int64) {
         history.add(LiveRecord(.clockSet(node: node, by: amount), at: MachineClock.now()))
         nodes[node].jump(by: amount)
-        trace(node, "clock set by \(Format.length(amount))")
+        trace(node, text: "clock set by \(Format.length(amount))")
     }
 
     /// Corrects the numbers that `fault` wrote, as far as that loses no token.
     private func correctNumbers(_ node: Int, after fault: Fault) {
         for resource in 0..<options.resources {
             let numbers = nodes.map { $0.number(of: resource) }
-            guard let number = fault.correction(on: node, of: numbers, among: schedule.faults, options) else {
+            guard let number = fault.correction(on: node, of: numbers, among: schedule.faults, options: options) else {
                 continue
             }
             nodes[node].setNumber(of: resource, to: String(number))
         }
     }
 
-    private func setRate(_ node: Int, _ rate: Int64) {
+    private func setRate(_ node: Int, rate: Int64) {
         history.add(LiveRecord(.clockRate(node: node, rate), at: MachineClock.now()))
         nodes[node].clock?.setRate(rate)
-        trace(node, "clock off by \(Format.decimal(rate, per: 1_000)) ppm")
+        trace(node, text: "clock off by \(Format.decimal(rate, per: 1_000)) ppm")
     }
 
     // MARK: Clients
@@ -268,21 +268,21 @@ extension LiveRun {
         }
     }
 
-    private func begin(_ fault: Fault, _ proxy: LinkProxy, _ node: Int) {
+    private func begin(_ fault: Fault, proxy: LinkProxy, node: Int) {
         switch fault.kind {
         case .linkDelay: proxy.change(node) { $0.extraDelay += fault.amount }
         case .linkLoss: proxy.change(node) { $0.loss += fault.amount }
         case .linkReset: proxy.reset(node)
-        case .partition: proxy.block(node, fault.direction)
+        case .partition: proxy.block(node, direction: fault.direction)
         default: break
         }
     }
 
-    private func end(_ fault: Fault, _ proxy: LinkProxy, _ node: Int) {
+    private func end(_ fault: Fault, proxy: LinkProxy, node: Int) {
         switch fault.kind {
         case .linkDelay: proxy.change(node) { $0.extraDelay -= fault.amount }
         case .linkLoss: proxy.change(node) { $0.loss -= fault.amount }
-        case .partition: proxy.unblock(node, fault.direction)
+        case .partition: proxy.unblock(node, direction: fault.direction)
         default: break
         }
     }

@@ -84,11 +84,11 @@ extension LiveRun {
     }
 
     func startClients() throws {
-        var random = Randomness(seed: schedule.seed, .network, 10_000)
+        var random = Randomness(seed: schedule.seed, purpose: .network, index: 10_000)
         let server = setup.usesTLS ? try LocalTLS(in: folder).server : nil
         let certificate = server.map { ProxyCertificate(certificate: $0.certificate, key: $0.key) }
         for index in 0..<options.clients {
-            let proxy = try startProxy(of: index, certificate, &random)
+            let proxy = try startProxy(of: index, certificate: certificate, using: &random)
             let clock = schedule.needsClockShim ? try ClockControl(path: "\(folder)/client\(index)") : nil
             if options.wallSkew > 0 {
                 clock?.jump(by: random.within(-options.wallSkew...options.wallSkew))
@@ -104,7 +104,7 @@ extension LiveRun {
                 reaper: reaper
             ) { [history, tally] record in
                 history.add(record)
-                tally.count(record)
+                tally.add(record)
             }
             clients.append(client)
             try client.start()
@@ -120,7 +120,7 @@ extension LiveRun {
     }
 
     private func startProxy(
-        of client: Int, _ certificate: ProxyCertificate?, _ random: inout Randomness
+        of client: Int, certificate: ProxyCertificate?, using random: inout Randomness
     ) throws -> LinkProxy {
         let links = (0..<options.nodes).map { node in
             var link = LinkSettings(port: nodes[node].port)

@@ -100,7 +100,7 @@ package final class LiveRun {
         declareEmpty()
         try startClients()
         try checkOffsets()
-        watches = nodes.filter(\.isRedis).map { KeyWatch($0, options, history) }
+        watches = nodes.filter(\.isRedis).map { KeyWatch($0, options: options, history: history) }
         for watch in watches { watch.start() }
         try timed { try play() }
         wait(for: nodeQueues + clientQueues)
@@ -116,7 +116,7 @@ package final class LiveRun {
             schedule, start: start, end: endOfLoad ?? MachineClock.now(), wall: start + wallOffset, records: records,
             looks: looks)
         return LiveResult(
-            reading.checked(), notes: notes, leaks: usage.leaks, lateness: lateness.withLock { $0 },
+            reading.check(), notes: notes, leaks: usage.leaks, lateness: lateness.withLock { $0 },
             isInterrupted: isInterrupted)
     }
 
@@ -214,7 +214,7 @@ package final class LiveRun {
         }
         guard start > 0 else { return }
         checkWallClock()
-        usage.look(at: usages(), now)
+        usage.sample(at: usages(), now: now)
         setup.progress("\(Format.decimal((now - start) / 1_000_000, per: 1_000)) s: \(tally.words)")
     }
 

@@ -22,7 +22,7 @@ final class LiveTally: Sendable {
         state = Locked(State(healedGrants: Array(repeating: 0, count: resources)))
     }
 
-    func count(_ record: LiveRecord) {
+    func add(_ record: LiveRecord) {
         let process = "\(record.client)/\(record.epoch)"
         state.withLock { state in
             guard case .report(let report) = record.content else {

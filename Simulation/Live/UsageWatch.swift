@@ -20,7 +20,7 @@ struct UsageWatch {
     }
 
     /// Records what each process uses after it has run in. To be called periodically.
-    mutating func look(at usages: [(name: String, usage: ProcessUsage)], _ now: Int64) {
+    mutating func sample(at usages: [(name: String, usage: ProcessUsage)], now: Int64) {
         for (name, usage) in usages where before[name] == nil {
             let since = firstSeen[name] ?? now
             firstSeen[name] = since

@@ -22,7 +22,7 @@ package enum FreePorts {
                     state.ports += block
                 }
                 state.given += 1
-                guard let descriptor = bound(to: state.ports[index], .stream) else { continue }
+                guard let descriptor = bound(to: state.ports[index], kind: .stream) else { continue }
                 close(descriptor)
                 return state.ports[index]
             }
@@ -32,13 +32,13 @@ package enum FreePorts {
 
     private static func claimBlock() -> Range<UInt16>? {
         stride(from: range.lowerBound, to: range.upperBound, by: portsPerBlock).shuffled()
-            .first { bound(to: $0, .datagram) != nil }
+            .first { bound(to: $0, kind: .datagram) != nil }
             .map { $0..<$0.advanced(by: portsPerBlock) }
     }
 
     /// A socket that has the port; nil if the port is in use.
-    private static func bound(to port: UInt16, _ kind: SocketKind) -> Int32? {
-        let descriptor = makeSocket(AF_INET, kind)
+    private static func bound(to port: UInt16, kind: SocketKind) -> Int32? {
+        let descriptor = makeSocket(AF_INET, kind: kind)
         guard descriptor >= 0 else { return nil }
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)

@@ -41,7 +41,8 @@ package final class LocalCluster: Sendable {
             nodes = try (0..<count).map { [folder, reaper] index in
                 let home = "\(folder)/node\(index + 1)"
                 _ = unsafe mkdir(home, 0o700)
-                return try Self.startNode(home, persistence, options, launcher, tls, reaper)
+                return try Self.startNode(
+                    home, persistence: persistence, options: options, launcher: launcher, tls: tls, reaper: reaper)
             }
         } catch {
             // Ends the servers that already run.
@@ -53,9 +54,9 @@ package final class LocalCluster: Sendable {
     /// Starts a node. If another program took the free port before the server could bind it, the function tries
     /// another port.
     private static func startNode(
-        _ home: String, _ persistence: LocalNode.Persistence, _ options: [String], _ launcher: [String],
-        _ tls: LocalTLS?,
-        _ reaper: Reaper
+        _ home: String, persistence: LocalNode.Persistence, options: [String], launcher: [String],
+        tls: LocalTLS?,
+        reaper: Reaper
     ) throws -> LocalNode {
         var attempt = 0
         while true {

@@ -118,7 +118,7 @@ package final class LocalNode: Sendable {
             guard let child = process, let status = child.poll() else { return false }
             // A paused server has not ended.
             if case .stopped = status { return false }
-            reaper.ended(child)
+            reaper.forget(child)
             process = nil
             return true
         }
@@ -130,7 +130,7 @@ package final class LocalNode: Sendable {
         guard let child else { return }
         child.signal(SIGKILL)
         child.wait()
-        reaper.ended(child)
+        reaper.forget(child)
     }
 
     /// Stops the process by SIGSTOP. It keeps its connections, and the kernel still accepts new ones.

@@ -31,7 +31,7 @@ package final class Reaper: Sendable {
     }
 
     package func started(_ process: ChildProcess) { tell("start \(process.id)\n") }
-    package func ended(_ process: ChildProcess) { tell("end \(process.id)\n") }
+    package func forget(_ process: ChildProcess) { tell("end \(process.id)\n") }
 
     /// Dismisses the shell, and waits until it has cleaned up.
     package func dismiss() {

@@ -213,17 +213,17 @@ extension Redlock.Configuration {
     /// Checks the range of each value by itself.
     private func checkRanges() throws(RedlockError) {
         let minute = Duration.seconds(60)
-        try check("nodeTimeout", nodeTimeout, Self.nodeTimeoutLimits)
-        try check("connectTimeout", connectTimeout, .milliseconds(1)...minute)
-        try check("retryDelay", retryDelay, .milliseconds(1)...minute)
-        try check("retryJitter", retryJitter, .zero...minute)
-        try check("fallbackDelay", fallbackDelay, .milliseconds(1)...Duration.seconds(3_600))
+        try check("nodeTimeout", value: nodeTimeout, in: Self.nodeTimeoutLimits)
+        try check("connectTimeout", value: connectTimeout, in: .milliseconds(1)...minute)
+        try check("retryDelay", value: retryDelay, in: .milliseconds(1)...minute)
+        try check("retryJitter", value: retryJitter, in: .zero...minute)
+        try check("fallbackDelay", value: fallbackDelay, in: .milliseconds(1)...Duration.seconds(3_600))
         guard driftFactor >= 0, driftFactor <= 0.5 else {
             throw RedlockError(.invalidArgument, "driftFactor is \(driftFactor); it must be from 0 to 0.5")
         }
 
-        if case .fixed(let length) = quarantine { try check("quarantine", length, Self.quarantineLimits) }
-        if let lossMargin { try check("lossMargin", lossMargin, .zero...Self.ttlLimits.upperBound) }
+        if case .fixed(let length) = quarantine { try check("quarantine", value: length, in: Self.quarantineLimits) }
+        if let lossMargin { try check("lossMargin", value: lossMargin, in: .zero...Self.ttlLimits.upperBound) }
         if let maximumAttempts, maximumAttempts < 1 {
             throw RedlockError(
                 .invalidArgument, "maximumAttempts is \(maximumAttempts); it must be at least 1, or nil")
@@ -268,7 +268,7 @@ extension Redlock.Configuration {
         return key
     }
 
-    func checkTTL(_ ttl: Duration, _ resource: Resource) throws(RedlockError) {
+    func checkTTL(_ ttl: Duration, of resource: Resource) throws(RedlockError) {
         guard Self.ttlLimits.contains(ttl) else {
             throw RedlockError(
                 .invalidArgument, "the ttl is \(ttl); it must be from 10 ms to 24 hours", resource: resource)
@@ -276,7 +276,7 @@ extension Redlock.Configuration {
     }
 
     private func check(
-        _ name: String, _ value: Duration, _ range: ClosedRange<Duration>
+        _ name: String, value: Duration, in range: ClosedRange<Duration>
     ) throws(RedlockError) {
         guard range.contains(value) else {
             throw RedlockError(

@@ -64,7 +64,7 @@ extension Redlock {
             do {
                 guard
                     try await run(
-                        { try await body(Term(lease: $0, number: number)) }, under: lease, .candidate,
+                        { try await body(Term(lease: $0, number: number)) }, under: lease, kind: .candidate,
                         isolation: isolation) != nil
                 else {
                     // The lease was over before the body could begin.

@@ -13,20 +13,19 @@ public class Lease: @unchecked Sendable {
     /// The number of the permit, counted from zero; nil for a lock without permits. No other holder has the same number.
     public var permit: Int? { if case .permit(let number, _) = mode { Int(number) } else { nil } }
 
-    package var fencingTokenIfAny: Int64? { number > 0 ? number : nil }
+    package var fencingTokenIfAny: Int64? { storedToken > 0 ? storedToken : nil }
 
     let redlock: Redlock
     let driver: Driver
     let ttl: Nanoseconds
     let state: LeaseState
     /// The fencing token; zero for none.
-    fileprivate let number: Int64
+    fileprivate let storedToken: Int64
     let lock: LockID
     let mode: Mode
 
-    required init(_ granted: Granted, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, _ driver: Driver)
-    {
-        (state, number, lock, mode) = (granted.state, granted.fencingToken, granted.lock, granted.mode)
+    required init(_ granted: Granted, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, driver: Driver) {
+        (state, storedToken, lock, mode) = (granted.state, granted.fencingToken, granted.lock, granted.mode)
         self.resource = resource
         (self.redlock, self.driver) = (redlock, driver)
         self.ttl = ttl
@@ -50,7 +49,7 @@ public final class FencedLease: Lease, @unchecked Sendable {
     ///
     /// Send it with each write. The protected resource refuses a token that is lower than one it has seen, and so stops a holder that
     /// was paused beyond its lease (Martin Kleppmann, "How to do distributed locking").
-    public var fencingToken: Int64 { number }
+    public var fencingToken: Int64 { storedToken }
 }
 
 // MARK: - Validity
@@ -187,7 +186,7 @@ extension Lease {
     ///   `invalidArgument` for the TTL.
     @discardableResult
     public func extend(ttl: Duration? = nil) async throws(RedlockError) -> ContinuousClock.Instant {
-        if let ttl { try redlock.configuration.checkTTL(ttl, resource) }
+        if let ttl { try redlock.configuration.checkTTL(ttl, of: resource) }
         let ttl = ttl.map { Nanoseconds($0) } ?? self.ttl
         guard !state.releaseBegun else {
             throw RedlockError(.released, ExtensionRefusal.Reason.released.message, resource: resource)

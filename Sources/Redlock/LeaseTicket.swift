@@ -149,7 +149,7 @@ extension Redlock {
     public func adopt(_ ticket: LeaseTicket, autoRenew: Bool = true) async throws(RedlockError) -> Lease {
         let key = try configuration.key(of: ticket.resource)
         try checkOrigin(of: ticket)
-        try configuration.checkTTL(ticket.ttl, ticket.resource)
+        try configuration.checkTTL(ticket.ttl, of: ticket.resource)
         let (request, driver) = (LockRequest(), driver(for: key))
         var details = plainRequest
         (details.key, details.ttl, details.deadline) = (key, Nanoseconds(ticket.ttl), driver.clock.now())
@@ -159,10 +159,11 @@ extension Redlock {
         // A cancelled task gets the lease too: otherwise it would be released, or nobody would know whether it is held.
         await Suspension.wait { request.suspend($0) }
         do throws(RedlockError) {
-            return try request.takeLease(Lease.self, of: ticket.resource, ttl: details.ttl, from: self, driver).lease
+            return try request.takeLease(Lease.self, of: ticket.resource, ttl: details.ttl, from: self, driver: driver)
+                .lease
         } catch {
             guard error.code == .heldByAnother else { throw error }
-            guard await isOver(ticket, key) else {
+            guard await isOver(ticket, key: key) else {
                 throw RedlockError(
                     .unavailable,
                     "too few nodes extended the ticket's lease; it may still be held, so retry",
@@ -186,8 +187,8 @@ extension Redlock {
     public func release(_ ticket: LeaseTicket) async throws(RedlockError) -> Bool {
         let origin = ticket.origin ?? TicketOrigin(self)
         let key = origin.keyPrefix + ticket.resource.bytes
-        let looks = await look(at: [key])[0]
-        let votes = zip(await driver(for: key).adminRequest(.release(key: key, ticket.ownerID)), looks).map {
+        let looks = await readKeys(at: [key])[0]
+        let votes = zip(await driver(for: key).adminRequest(.release(key: key, ownerID: ticket.ownerID)), looks).map {
             answers, look -> Vote in
             if let answer = answers.all.first { return answer.vote }
             // The probe knows why there is no connection.
@@ -212,9 +213,9 @@ extension Redlock {
     }
 
     /// Whether so many nodes are known to lack the ticket's key that no list has it on a quorum.
-    private func isOver(_ ticket: LeaseTicket, _ key: [UInt8]) async -> Bool {
+    private func isOver(_ ticket: LeaseTicket, key: [UInt8]) async -> Bool {
         guard ticket.origin?.sharesList(with: self) != false else { return false }
-        let keys = await look(at: [key])[0].map { try? $0.get() }
+        let keys = await readKeys(at: [key])[0].map { try? $0.get() }
         let possible = NodeSet(first: keys.count).filter {
             keys[$0] == nil || keys[$0]?.value?.owner?.ownerID == ticket.ownerID
         }

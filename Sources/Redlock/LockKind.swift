@@ -111,7 +111,7 @@ extension LockKind {
     }
 
     /// Turns the request for an exclusive lock into one of this kind. The engine knows the kind only by what this writes.
-    func apply(to request: inout AcquireRequest, hasFencing: inout Bool, _ resource: Resource) throws(RedlockError) {
+    func apply(to request: inout AcquireRequest, hasFencing: inout Bool, resource: Resource) throws(RedlockError) {
         try check(resource)
         switch form {
         case .exclusive: break

@@ -40,7 +40,7 @@ struct HeldLeases: Sendable {
 
 extension Lease {
     /// Returns this lease for a reentrant call, if it gives all that the call asks for.
-    func covering<Held>(_ wanted: Resource, _ kind: LockKind<Held>) throws(RedlockError) -> Held {
+    func covering<Held>(_ wanted: Resource, kind: LockKind<Held>) throws(RedlockError) -> Held {
         try kind.check(wanted)
         guard kind.isCovered(by: mode), let lease = self as? Held else {
             throw RedlockError(

@@ -4,12 +4,13 @@ package import RedlockCore
 
 extension Redlock {
     /// What each node says about each key, or why it says nothing. It also waits for connections that are being made.
-    package func look(at keys: [[UInt8]], endingAtQuorum: Bool = false) async -> [[Result<KeyReport, Vote.Failure>]] {
+    package func readKeys(at keys: [[UInt8]], endingAtQuorum: Bool = false) async -> [[Result<KeyReport, Vote.Failure>]]
+    {
         let groups = Dictionary(grouping: keys.indices) { partition(of: keys[$0]) }
         // All partitions are asked before the first answer is awaited.
         let adminRequests = groups.map { partition, indices in
             let answering = Answering<[AdminRequest.Answers]>()
-            var request = AdminRequest.look(indices.map { keys[$0] })
+            var request = AdminRequest.read(indices.map { keys[$0] })
             request.endsAtQuorum = endingAtQuorum
             drivers[partition].post(.adminRequest(request, answering))
             return (indices, answering)

@@ -7,7 +7,7 @@ extension Redlock {
     /// - Returns: Nil if the lease was over before `body` began: it did not run, and the lease is not released.
     /// - Throws: The loss of the lease, or else the error of `body`.
     func run<Held, Value>(
-        _ body: (Held) async throws -> Value, under lease: Held, _ kind: LockKind<Held>,
+        _ body: (Held) async throws -> Value, under lease: Held, kind: LockKind<Held>,
         isolation: isolated (any Actor)?
     ) async throws -> Value? {
         let result = await execute(under: lease, isolation: isolation) {

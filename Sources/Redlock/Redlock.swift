@@ -84,7 +84,11 @@ public final class Redlock: Sendable {
             stores: addresses.map(\.store.capabilities),
             hasChangingCredentials: addresses.contains { configuration.source(of: $0) != nil },
             configuration: configuration
-        ) { StoreLinks.make(to: addresses, loop: $0, configuration, Partition($1, of: configuration.partitions)) }
+        ) {
+            StoreLinks.make(
+                to: addresses, loop: $0, configuration: configuration,
+                partition: Partition($1, of: configuration.partitions))
+        }
     }
 
     /// Creates an instance on the nodes of any store.
@@ -124,7 +128,7 @@ public final class Redlock: Sendable {
                 let links = links(loop, partition)
                 if links.confirmations == nil { parameters.confirmed = NodeSet() }
                 let names = isPartitioned ? nodes.map { "\($0)#\(partition)" } : nodes
-                let driver = Driver(links, nodes: names, loop: loop, parameters, observers: observers)
+                let driver = Driver(links, nodes: names, loop: loop, parameters: parameters, observers: observers)
                 try driver.start(connectingOnDemand: isPartitioned)
                 drivers.append(driver)
             }
@@ -186,24 +190,24 @@ extension Redlock {
     ) async throws -> Value {
         let resource = resource.lockResource
         if reentrant, let outer = HeldLeases.lease(of: resource, by: self) {
-            let lease = try outer.covering(resource, kind)
+            let lease = try outer.covering(resource, kind: kind)
             if let loss = await lease.lossOrLapse() { throw loss }
             return try await body(lease)
         }
         var wait = self.wait(upTo: wait)
-        return try await hold(resource, kind, ttl: ttl, &wait, isolation: isolation, body)
+        return try await hold(resource, kind: kind, ttl: ttl, wait: &wait, isolation: isolation, body)
     }
 
     /// Acquires the lock and runs `body`. If a lease is over before `body` begins, the wait goes on.
     func hold<Held, Value>(
-        _ resource: Resource, _ kind: LockKind<Held>, ttl: Duration, _ wait: inout Wait,
+        _ resource: Resource, kind: LockKind<Held>, ttl: Duration, wait: inout Wait,
         isolation: isolated (any Actor)?,
         _ body: (Held) async throws -> Value
     ) async throws -> Value {
         while true {
             let lease = try await acquire(resource, kind, ttl: ttl, &wait, renewal: .scoped)
-            if let value = try await run(body, under: lease, kind, isolation: isolation) { return value }
-            try await giveUp(lease, &wait)
+            if let value = try await run(body, under: lease, kind: kind, isolation: isolation) { return value }
+            try await giveUp(lease, wait: &wait)
         }
     }
 
@@ -250,7 +254,7 @@ extension Redlock {
                 lease.beginWork(kind)
                 return lease
             }
-            try await giveUp(lease, &wait)
+            try await giveUp(lease, wait: &wait)
         }
     }
 
@@ -267,17 +271,17 @@ extension Redlock {
 
     /// Acquires the lock, and returns a lease that may be over before this task continues.
     ///
-    /// If the work must not begin on such a lease, the caller checks the lease and calls ``giveUp(_:_:)``.
+    /// If the work must not begin on such a lease, the caller checks the lease and calls ``giveUp(_:wait:)``.
     package func acquire<Held>(
         _ resource: Resource, _ kind: LockKind<Held> = .exclusive, ttl: Duration, _ wait: inout Wait,
         renewal: AutoRenewal
     ) async throws -> Held {
-        let (request, driver) = try post(resource, kind, ttl: ttl, wait, renewal: renewal)
+        let (request, driver) = try post(resource, kind: kind, ttl: ttl, wait: wait, renewal: renewal)
         await WaitScope.suspend(interrupt: { request.cancel(at: driver) }) { request.suspend($0) }
         let (lease, attempts): (Held, Int)
         do {
             (lease, attempts) = try request.takeLease(
-                Held.self, of: resource, ttl: Nanoseconds(ttl), from: self, driver)
+                Held.self, of: resource, ttl: Nanoseconds(ttl), from: self, driver: driver)
         } catch {
             throw error.code == .cancelled ? CancellationError() : error as any Error
         }
@@ -292,7 +296,7 @@ extension Redlock {
     /// Releases a lease that was over, or lost, before its holder began.
     ///
     /// - Throws: ``RedlockError`` with the code `expired` if no time or no attempt is left to acquire the lock again.
-    package func giveUp(_ lease: Lease, _ wait: inout Wait) async throws(RedlockError) {
+    package func giveUp(_ lease: Lease, wait: inout Wait) async throws(RedlockError) {
         let loss = await lease.lossOrLapse()
         await lease.release()
         if let loss, loss.code == .shutDown { throw loss }
@@ -306,11 +310,11 @@ extension Redlock {
 
     /// Checks the arguments and posts the request. The answer may come before the function returns.
     private func post(
-        _ resource: Resource, _ kind: LockKind<some Lease>, ttl: Duration, _ wait: Wait, renewal: AutoRenewal
+        _ resource: Resource, kind: LockKind<some Lease>, ttl: Duration, wait: Wait, renewal: AutoRenewal
     ) throws -> (LockRequest, Driver) {
         let isSeveral = resource.isSeveral
         let key = try isSeveral ? configuration.listKey(of: resource) : configuration.key(of: resource)
-        try configuration.checkTTL(ttl, resource)
+        try configuration.checkTTL(ttl, of: resource)
         var details = plainRequest
         (details.key, details.ttl, details.deadline) = (key, Nanoseconds(ttl), wait.deadline)
         details.autoRenew = renewal != .off
@@ -319,7 +323,7 @@ extension Redlock {
         if details.maximumAttempts != wait.attemptsLeft { details.maximumAttempts = wait.attemptsLeft }
         details.endsIfDenied = !hasChangingCredentials
         var hasFencing = kind.isFenced || configuration.fencing
-        try kind.apply(to: &details, hasFencing: &hasFencing, resource)
+        try kind.apply(to: &details, hasFencing: &hasFencing, resource: resource)
         if hasFencing { details.wallClock = WallClockReading(microseconds: driver.clock.wall, at: driver.clock.now()) }
         if let problem = stores?.problem(with: details, lists: lists) {
             throw RedlockError(.invalidArgument, problem, resource: resource)

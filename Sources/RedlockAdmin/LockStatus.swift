@@ -146,7 +146,7 @@ extension LockStatus {
     ///   - lists: See `Parameters.lists`.
     ///   - votes: Makes a vote of a node's failure.
     init(
-        of resource: Resource, _ keys: [Result<KeyReport, Vote.Failure>], nodes names: [String], lists: [NodeSet],
+        of resource: Resource, keys: [Result<KeyReport, Vote.Failure>], nodes names: [String], lists: [NodeSet],
         vote: (Vote.Failure, Int) -> NodeVote
     ) {
         let report = LockReport(keys.map { try? $0.get() }, lists: lists)

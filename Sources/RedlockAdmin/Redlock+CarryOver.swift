@@ -23,7 +23,7 @@ extension Redlock {
     )] {
         let keys = try resources.map(configuration.key)
         func states() async -> [CarryOver] {
-            zip(keys, await look(at: keys)).map { key, reports in
+            zip(keys, await readKeys(at: keys)).map { key, reports in
                 CarryOver(
                     key, reports.map { $0 == .failure(NodeError.tooLong.failure) ? KeyReport() : try? $0.get() },
                     lists: lists,

@@ -23,7 +23,7 @@ extension Redlock {
         }
         var leader: StoredValue?
         while true {
-            let report = LockReport(await look(at: [key])[0].map { try? $0.get() }, lists: lists)
+            let report = LockReport(await readKeys(at: [key])[0].map { try? $0.get() }, lists: lists)
             leader = leader ?? (report.state == .held ? report.value : nil)
             guard report.state == .unclear || report.state == .held && report.value == leader else { return }
             try Task.checkCancellation()

@@ -33,10 +33,10 @@ extension Redlock {
                 .invalidArgument,
                 "\(resources.count) resources are too many; ask for at most \(Self.resourcesPerStatus)")
         }
-        return zip(resources, await look(at: try resources.map(configuration.key), endingAtQuorum: endingAtQuorum)).map
-        { resource, reports in
-            LockStatus(of: resource, reports, nodes: nodes, lists: lists) { vote($0, of: $1) }
-        }
+        return zip(resources, await readKeys(at: try resources.map(configuration.key), endingAtQuorum: endingAtQuorum))
+            .map { resource, reports in
+                LockStatus(of: resource, keys: reports, nodes: nodes, lists: lists) { vote($0, of: $1) }
+            }
     }
 }
 
@@ -79,7 +79,7 @@ extension Redlock {
         }
         let keys = try resource.all.map(configuration.key)
         var commands: [Command] = []
-        for (key, reports) in zip(keys, await look(at: keys)) {
+        for (key, reports) in zip(keys, await readKeys(at: keys)) {
             let found: Break?
             do {
                 found = try Break(key, reports.map { try? $0.get() }, lists: lists, digits: digits)

@@ -14,7 +14,7 @@ final class Acquisition {
     /// Once the ticket is written, the program succeeds whatever signal comes.
     private var isWritten = false
 
-    init(_ redlock: Redlock, _ log: EventLog) {
+    init(_ redlock: Redlock, log: EventLog) {
         self.redlock = redlock
         self.log = log
     }

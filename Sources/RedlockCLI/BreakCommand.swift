@@ -8,9 +8,10 @@ enum BreakCommand {
     static let subcommand = Subcommand(
         "break", operands: "RESOURCE...", summary: "deletes a lock, although its holder may still be running",
         options: ReadOnlyClient.options + [
-            .init("owner", .text("ID"), "the owner ID that `redlock status` prints; required").also("token"),
-            .init("if-holder", .text("TEXT"), "only if the name of the holder contains TEXT"),
-            .init("yes", short: "y", "do not ask on a terminal"),
+            .init("owner", value: .text("ID"), help: "the owner ID that `redlock status` prints; required").also(
+                "token"),
+            .init("if-holder", value: .text("TEXT"), help: "only if the name of the holder contains TEXT"),
+            .init("yes", short: "y", help: "do not ask on a terminal"),
         ],
         notes: """
             Stop the holder instead if you can: it learns of this only with its next

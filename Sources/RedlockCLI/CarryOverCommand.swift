@@ -46,11 +46,11 @@ enum CarryOverCommand {
             let names = found.names.filter { name in
                 named.isEmpty || named.contains(RecordKey.lock(of: name) ?? name)
             }
-            return try await copy(names, readOnlyClient.redlock, recovery)
+            return try await copy(names, redlock: readOnlyClient.redlock, recovery: recovery)
         }
     }
 
-    private static func copy(_ names: [[UInt8]], _ redlock: Redlock, _ recovery: Duration) async throws
+    private static func copy(_ names: [[UInt8]], redlock: Redlock, recovery: Duration) async throws
         -> Int32
     {
         var complete = 0

@@ -5,15 +5,17 @@ import RedlockPlatform
 
 /// The options of all subcommands that hold locks, and the settings that they mean.
 enum ClientOptions {
-    static let quarantine = Option("quarantine", .text("TIME|off"), "pause after a failover (36s)").orVariable(
-        "REDLOCK_QUARANTINE")
+    static let quarantine = Option("quarantine", value: .text("TIME|off"), help: "pause after a failover (36s)")
+        .orVariable(
+            "REDLOCK_QUARANTINE")
     static let options =
         NodeOptions.options
         + [
             quarantine,
-            Option("node-timeout", .text("TIME"), "time for an answer (500ms)").orVariable("REDLOCK_NODE_TIMEOUT"),
+            Option("node-timeout", value: .text("TIME"), help: "time for an answer (500ms)").orVariable(
+                "REDLOCK_NODE_TIMEOUT"),
         ].under(NodeOptions.heading)
-    static let holder = Option("holder", .text("TEXT"), "name on the nodes, after host and process")
+    static let holder = Option("holder", value: .text("TEXT"), help: "name on the nodes, after host and process")
     /// Thirty years.
     static let forever = Duration.seconds(262_800 * 3_600)
 

@@ -13,18 +13,18 @@ extension Diagnosis {
 
     var json: String {
         var object = JSONObject()
-        object.add("schema", Self.schema)
-        object.add("version", Self.schemaVersion)
-        object.add("redlock", version)
-        object.add("time", Timestamp.now)
-        object.add("verdict", verdict.rawValue)
-        object.add("exit_code", Int(exitCode))
-        object.add("quorum", quorum)
-        object.add("voting", voting)
-        object.add("tolerates", tolerates)
-        object.add("spare_nodes", toleratesMore)
-        object.add("nodes", reports.map { $0.json(votes: votes($0.node)) })
-        object.add("findings", findings.map(\.json))
+        object.add("schema", value: Self.schema)
+        object.add("version", value: Self.schemaVersion)
+        object.add("redlock", value: version)
+        object.add("time", value: Timestamp.now)
+        object.add("verdict", value: verdict.rawValue)
+        object.add("exit_code", value: Int(exitCode))
+        object.add("quorum", value: quorum)
+        object.add("voting", value: voting)
+        object.add("tolerates", value: tolerates)
+        object.add("spare_nodes", value: toleratesMore)
+        object.add("nodes", values: reports.map { $0.json(votes: votes($0.node)) })
+        object.add("findings", values: findings.map(\.json))
         return object.text
     }
 }
@@ -32,13 +32,13 @@ extension Diagnosis {
 extension Finding {
     fileprivate var json: JSONObject {
         var object = JSONObject()
-        object.add("severity", severity.rawValue)
-        object.add("code", code.rawValue)
-        object.add("nodes", nodes)
-        object.add("costs_vote", costsVote)
-        object.add("seen", seen)
-        object.add("risk", risk)
-        object.add("change", change)
+        object.add("severity", value: severity.rawValue)
+        object.add("code", value: code.rawValue)
+        object.add("nodes", values: nodes)
+        object.add("costs_vote", value: costsVote)
+        object.add("seen", value: seen)
+        object.add("risk", value: risk)
+        object.add("change", value: change)
         return object
     }
 }
@@ -46,9 +46,9 @@ extension Finding {
 extension NodeReport {
     fileprivate func json(votes: Bool) -> JSONObject {
         var object = JSONObject()
-        object.add("node", node)
-        object.add("reachable", server != nil)
-        object.add("votes", votes)
+        object.add("node", value: node)
+        object.add("reachable", value: server != nil)
+        object.add("votes", value: votes)
         server?.add(to: &object)
         return object
     }
@@ -56,33 +56,33 @@ extension NodeReport {
 
 extension ServerReport {
     fileprivate func add(to object: inout JSONObject) {
-        object.add("round_trip_us", roundTrip.median.microseconds)
-        object.add("longest_round_trip_us", roundTrip.longest.microseconds)
+        object.add("round_trip_us", value: roundTrip.median.microseconds)
+        object.add("longest_round_trip_us", value: roundTrip.longest.microseconds)
         if let version {
-            object.add("server", version.product)
-            object.add("server_version", version.numbers.map(String.init).joined(separator: "."))
+            object.add("server", value: version.product)
+            object.add("server_version", value: version.numbers.map(String.init).joined(separator: "."))
         }
-        if let mode { object.add("mode", mode.rawValue) }
-        if let isReplica { object.add("role", isReplica ? "replica" : "master") }
-        if let replicas { object.add("replicas", Int(replicas)) }
-        if let runID { object.add("run_id", runID) }
-        if let uptime { object.add("uptime_us", uptime.microseconds) }
-        object.add("quarantine_left_us", quarantineLeft.microseconds)
-        if let keepsLog = persistence.keepsLog { object.add("appendonly", keepsLog) }
-        if let fsync = persistence.fsync { object.add("appendfsync", fsync) }
-        if let policy = memory.policy { object.add("maxmemory_policy", policy) }
-        if let limit = memory.limit { object.add("maxmemory_bytes", Int(limit)) }
-        if let used = memory.used { object.add("used_memory_bytes", Int(used)) }
-        if let evicted = memory.evictedKeys { object.add("evicted_keys", Int(evicted)) }
+        if let mode { object.add("mode", value: mode.rawValue) }
+        if let isReplica { object.add("role", value: isReplica ? "replica" : "master") }
+        if let replicas { object.add("replicas", value: Int(replicas)) }
+        if let runID { object.add("run_id", value: runID) }
+        if let uptime { object.add("uptime_us", value: uptime.microseconds) }
+        object.add("quarantine_left_us", value: quarantineLeft.microseconds)
+        if let keepsLog = persistence.keepsLog { object.add("appendonly", value: keepsLog) }
+        if let fsync = persistence.fsync { object.add("appendfsync", value: fsync) }
+        if let policy = memory.policy { object.add("maxmemory_policy", value: policy) }
+        if let limit = memory.limit { object.add("maxmemory_bytes", value: Int(limit)) }
+        if let used = memory.used { object.add("used_memory_bytes", value: Int(used)) }
+        if let evicted = memory.evictedKeys { object.add("evicted_keys", value: Int(evicted)) }
         if let clock {
-            object.add("clock_offset_us", clock.offset.microseconds)
-            object.add("clock_uncertainty_us", clock.uncertainty.microseconds)
+            object.add("clock_offset_us", value: clock.offset.microseconds)
+            object.add("clock_uncertainty_us", value: clock.uncertainty.microseconds)
         }
-        object.add("missing_permissions", missingPermissions.map(\.permission.rule))
-        if let security { object.add("tls", security.json) }
+        object.add("missing_permissions", values: missingPermissions.map(\.permission.rule))
+        if let security { object.add("tls", value: security.json) }
         if let loop {
-            object.add("loop_share", loop.share)
-            object.add("loop_share_is_recent", loop.isRecent)
+            object.add("loop_share", value: loop.share)
+            object.add("loop_share_is_recent", value: loop.isRecent)
         }
     }
 }
@@ -90,17 +90,17 @@ extension ServerReport {
 extension ServerReport.Security {
     fileprivate var json: JSONObject {
         var object = JSONObject()
-        object.add("protocol", peer.version)
-        object.add("cipher", peer.cipher)
-        if let names = peer.names { object.add("names", names) }
+        object.add("protocol", value: peer.version)
+        object.add("cipher", value: peer.cipher)
+        if let names = peer.names { object.add("names", value: names) }
         let chain = zip(peer.chain, timesLeft).map { certificate, left in
             var object = JSONObject()
-            object.add("subject", certificate.subject)
-            object.add("seconds_left", Int(left.count / 1_000_000_000))
+            object.add("subject", value: certificate.subject)
+            object.add("seconds_left", value: Int(left.count / 1_000_000_000))
             return object
         }
-        object.add("chain", chain)
-        if let plainPort { object.add("plain_port", Int(plainPort)) }
+        object.add("chain", values: chain)
+        if let plainPort { object.add("plain_port", value: Int(plainPort)) }
         return object
     }
 }

@@ -11,7 +11,7 @@ extension Diagnosis {
     var text: String {
         let sections = Finding.Severity.allCases.compactMap { section($0) }
         let style: Console.Style = verdict == .fine ? .good : verdict == .noQuorum ? .bad : .warning
-        let verdict = "\(Console.styled("\(self.verdict.text):", style)) \(summary)."
+        let verdict = "\(Console.styled("\(self.verdict.text):", style: style)) \(summary)."
         return ([table] + securityTable + sections + [verdict]).joined(separator: "\n\n")
     }
 
@@ -22,10 +22,10 @@ extension Diagnosis {
         let rows = Columns.padded([header] + reports.map { [$0.node, state($0.node)] + $0.cells }, left: header.count)
         return rows.enumerated().map { index, row in
             var row = row
-            if index > 0 { row[1] = Console.styled(row[1], votes(reports[index - 1].node) ? .good : .bad) }
+            if index > 0 { row[1] = Console.styled(row[1], style: votes(reports[index - 1].node) ? .good : .bad) }
             var line = row.joined(separator: Columns.space)
             while line.last == " " { line.removeLast() }
-            return index == 0 ? Console.styled(line, .strong) : line
+            return index == 0 ? Console.styled(line, style: .strong) : line
         }.joined(separator: "\n")
     }
 
@@ -43,7 +43,7 @@ extension Diagnosis {
         guard !rows.isEmpty else { return [] }
         let header = ["node", "TLS", "cipher", "certificate for", "expires in", "signed by"]
         let lines = Columns.aligned([header] + rows, left: header.count)
-        return [([Console.styled(lines[0], .strong)] + lines.dropFirst()).joined(separator: "\n")]
+        return [([Console.styled(lines[0], style: .strong)] + lines.dropFirst()).joined(separator: "\n")]
     }
 
     /// Whether the node votes, or why it does not, in one or two words.
@@ -126,7 +126,7 @@ extension Diagnosis {
         let findings = merged(findings.filter { $0.severity == severity })
         guard !findings.isEmpty else { return nil }
         let style: Console.Style = severity == .problem ? .bad : severity == .warning ? .warning : .strong
-        let title = Console.styled("\(severity.rawValue)s".capitalizedFirst, style)
+        let title = Console.styled("\(severity.rawValue)s".capitalizedFirst, style: style)
         return ([title] + findings.map(text)).joined(separator: "\n")
     }
 
@@ -149,14 +149,16 @@ extension Diagnosis {
         let isAll = isEach && finding.nodes.count == reports.count
         let place = (isEach ? "each of " : "") + (isAll ? "the \(reports.count) nodes" : finding.nodes.enumeration)
         let seen = place.isEmpty ? finding.seen.capitalizedFirst : "\(place): \(finding.seen)"
-        return Self.indented("\(seen). \(finding.risk)", "  ") + "\n" + Self.indented(finding.change, "    -> ")
+        return Self.indented("\(seen). \(finding.risk)", first: "  ") + "\n"
+            + Self.indented(finding.change, first: "    -> ")
     }
 
-    private static func indented(_ text: String, _ first: String) -> String {
+    private static func indented(_ text: String, first: String) -> String {
         let margin = String(repeating: " ", count: first.count)
         // Lines after the first are commands to copy, and must stay as they are.
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
         return first
-            + (Page.wrapped(lines[0], columns - first.count) + lines.dropFirst()).joined(separator: "\n\(margin)")
+            + (Page.wrapped(lines[0], columns: columns - first.count) + lines.dropFirst()).joined(
+                separator: "\n\(margin)")
     }
 }

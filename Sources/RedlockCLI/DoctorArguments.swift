@@ -18,12 +18,13 @@ struct DoctorArguments: Sendable {
 
     static let declared: [Option] =
         [
-            .init("resource", .bytes("NAME"), "check the lock NAME and its counter; repeatable"),
-            Option("ttl", .text("TIME"), "the TTL that has to survive a failover (30s)").orVariable("REDLOCK_TTL"),
-            .init("timeout", .text("TIME"), "time limit for all nodes together (3s)"),
-            .init("watch", "repeat the examination, and print what changes"),
-            .init("interval", .text("TIME"), "time between examinations with --watch (2s)"),
-            .init("json", "print a JSON object for each examination"),
+            .init("resource", value: .bytes("NAME"), help: "check the lock NAME and its counter; repeatable"),
+            Option("ttl", value: .text("TIME"), help: "the TTL that has to survive a failover (30s)").orVariable(
+                "REDLOCK_TTL"),
+            .init("timeout", value: .text("TIME"), help: "time limit for all nodes together (3s)"),
+            .init("watch", help: "repeat the examination, and print what changes"),
+            .init("interval", value: .text("TIME"), help: "time between examinations with --watch (2s)"),
+            .init("json", help: "print a JSON object for each examination"),
         ] + ClientOptions.options
 
     init(_ arguments: Arguments) throws(UsageError) {

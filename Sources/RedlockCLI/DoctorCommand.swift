@@ -20,7 +20,7 @@ enum DoctorCommand {
             Console.say(command.asJSON ? diagnosis.json : diagnosis.text)
             return diagnosis.exitCode
         }
-        try await watch(command, interval)
+        try await watch(command, interval: interval)
         return 0
     }
 
@@ -32,7 +32,7 @@ enum DoctorCommand {
 
     /// Repeats the examination until a signal ends the program or nobody can read the output.
     @MainThread
-    private static func watch(_ command: DoctorArguments, _ interval: Duration) async throws {
+    private static func watch(_ command: DoctorArguments, interval: Duration) async throws {
         // The queue keeps the examinations going, and their times right, while the terminal is stopped.
         try Console.queue(.output) { "\(Timestamp.now) \($0) lines were dropped: the output was not read" }
         var last: Diagnosis?

@@ -34,7 +34,7 @@ struct EventLog: Sendable {
     }
 
     /// Creates the client whose events this prints.
-    func client(of nodes: [String], _ configuration: Redlock.Configuration) throws -> Redlock {
+    func client(of nodes: [String], configuration: Redlock.Configuration) throws -> Redlock {
         // A thread that serves a lock must not wait for the reader of standard error.
         try Console.queue(.errors, droppedLine: { droppedLine($0) })
         var configuration = configuration
@@ -58,20 +58,20 @@ struct EventLog: Sendable {
             if event.kind != .vote, !isRepetition { Console.complain("redlock: \(Self.words("\(event)"))") }
         case .json:
             var object = JSONObject(event: event.kind.rawValue)
-            if let resource = event.resource { object.add("resource", resource.jsonText) }
-            if let node = event.node { object.add("node", node) }
-            if let run = event.run { object.add("run", run) }
-            if event.run != nil, let code = event.code { object.add("code", code.rawValue) }
-            if let lease = event.lease { object.add("lease", lease) }
-            if event.position > 0 { object.add("position", event.position) }
-            if event.attempt > 0 { object.add("attempt", event.attempt) }
-            if let token = event.fencingToken { object.add("fencing_token", Int(token)) }
-            if let remaining = event.remaining { object.add("remaining_us", remaining.microseconds) }
-            if let waited = event.waited { object.add("waited_us", waited.microseconds) }
-            if let held = event.held { object.add("held_us", held.microseconds) }
-            if let pause = event.pause { object.add("pause_us", pause.microseconds) }
-            if !event.reason.isEmpty { object.add("reason", Self.words(event.reason)) }
-            if !event.votes.isEmpty { object.add("votes", event.votes.map(\.json)) }
+            if let resource = event.resource { object.add("resource", value: resource.jsonText) }
+            if let node = event.node { object.add("node", value: node) }
+            if let run = event.run { object.add("run", value: run) }
+            if event.run != nil, let code = event.code { object.add("code", value: code.rawValue) }
+            if let lease = event.lease { object.add("lease", value: lease) }
+            if event.position > 0 { object.add("position", value: event.position) }
+            if event.attempt > 0 { object.add("attempt", value: event.attempt) }
+            if let token = event.fencingToken { object.add("fencing_token", value: Int(token)) }
+            if let remaining = event.remaining { object.add("remaining_us", value: remaining.microseconds) }
+            if let waited = event.waited { object.add("waited_us", value: waited.microseconds) }
+            if let held = event.held { object.add("held_us", value: held.microseconds) }
+            if let pause = event.pause { object.add("pause_us", value: pause.microseconds) }
+            if !event.reason.isEmpty { object.add("reason", value: Self.words(event.reason)) }
+            if !event.votes.isEmpty { object.add("votes", values: event.votes.map(\.json)) }
             Console.complain(object.text)
         }
     }
@@ -132,8 +132,8 @@ extension EventLog {
             Console.complain("redlock: \(nodes), quorum \(redlock.quorum): \(redlock.nodes.joined(separator: ", "))")
         case .json:
             log("started") {
-                $0.add("nodes", redlock.nodes)
-                $0.add("quorum", redlock.quorum)
+                $0.add("nodes", values: redlock.nodes)
+                $0.add("quorum", value: redlock.quorum)
             }
         }
     }
@@ -159,7 +159,7 @@ extension EventLog {
     }
 
     private func waiting(for resource: Resource, reason: String) {
-        warning("waiting for '\(resource)': \(Self.words(reason))", "waiting")
+        warning("waiting for '\(resource)': \(Self.words(reason))", event: "waiting")
     }
 
     /// - Parameter mayLeave: Whether to name the option with which the program would not wait.
@@ -171,7 +171,7 @@ extension EventLog {
             "the command has ended; waiting for its descendants"
                 + (names.isEmpty ? "" : ": \(names)")
                 + (mayLeave ? ". The lock is held until then, unless you use --release-at-exit" : ""),
-            "waitingForDescendants")
+            event: "waitingForDescendants")
     }
 
     /// What to do about an error.
@@ -190,7 +190,7 @@ extension EventLog {
             return isHeld ? wait.parent.take() : nil
         }
         if let parent, let resource = event.resource {
-            warning("waiting for '\(resource)': \(parent.hint)", "heldByParent")
+            warning("waiting for '\(resource)': \(parent.hint)", event: "heldByParent")
         }
     }
 
@@ -198,15 +198,15 @@ extension EventLog {
         switch format {
         case .quiet: break
         case .text: Console.complain("redlock: command started, process \(process)")
-        case .json: log("commandStarted") { $0.add("process", Int(process)) }
+        case .json: log("commandStarted") { $0.add("process", value: Int(process)) }
         }
     }
 
-    func commandEnded(exitCode: Int32) {
+    func logCommandEnd(exitCode: Int32) {
         switch format {
         case .quiet: break
         case .text: Console.complain("redlock: command ended, exit code \(exitCode)")
-        case .json: log("commandEnded") { $0.add("exit_code", Int(exitCode)) }
+        case .json: log("commandEnded") { $0.add("exit_code", value: Int(exitCode)) }
         }
     }
 
@@ -219,30 +219,30 @@ extension EventLog {
             Console.complain("redlock: run '\(run.name.printable)' of '\(job)' \(state)")
         case .json:
             log(isDone ? "alreadyDone" : "alreadyRunning") {
-                $0.add("resource", job.jsonText)
-                $0.add("run", run.name)
+                $0.add("resource", value: job.jsonText)
+                $0.add("run", value: run.name)
             }
         }
     }
 
     /// Prints a warning in all formats.
-    func warning(_ message: String, _ event: String) {
+    func warning(_ message: String, event: String) {
         guard format == .json else {
-            return Console.complain("\(Console.styled("redlock:", .warning, on: .errors)) \(message)")
+            return Console.complain("\(Console.styled("redlock:", style: .warning, on: .errors)) \(message)")
         }
-        log(event) { $0.add("message", message) }
+        log(event) { $0.add("message", value: message) }
     }
 
     /// Prints why the command did not run to its end, and what to do next. In JSON too, it is the last line.
     func failure(_ message: String, code: String, hint: String = "") {
         guard format == .json else {
-            let line = "\(Console.styled("redlock:", .bad, on: .errors)) \(message)"
+            let line = "\(Console.styled("redlock:", style: .bad, on: .errors)) \(message)"
             return Console.complain(hint.isEmpty ? line : "\(line)\n  \(hint)", isLast: true)
         }
         var object = JSONObject(event: "failed")
-        object.add("code", code)
-        object.add("message", message)
-        if !hint.isEmpty { object.add("hint", hint) }
+        object.add("code", value: code)
+        object.add("message", value: message)
+        if !hint.isEmpty { object.add("hint", value: hint) }
         Console.complain(object.text, isLast: true)
     }
 
@@ -252,7 +252,7 @@ extension EventLog {
             return "redlock: \(count) \(count == 1 ? "line was" : "lines were") dropped: standard error was not read"
         }
         var object = JSONObject(event: "linesDropped")
-        object.add("count", count)
+        object.add("count", value: count)
         return object.text
     }
 }
@@ -267,9 +267,9 @@ extension Resource {
 extension NodeVote {
     fileprivate var json: JSONObject {
         var object = JSONObject()
-        object.add("node", node)
-        object.add("vote", kind.rawValue)
-        if !detail.isEmpty { object.add("detail", detail) }
+        object.add("node", value: node)
+        object.add("vote", value: kind.rawValue)
+        if !detail.isEmpty { object.add("detail", value: detail) }
         return object
     }
 }

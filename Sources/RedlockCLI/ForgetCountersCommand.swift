@@ -21,10 +21,10 @@ enum ForgetCountersCommand {
     static let subcommand = Subcommand(
         "forget-counters", summary: "deletes old fencing counters; new tokens stay higher",
         options: NodeOptions.options + [
-            .init("older-than", .text("TIME"), "minimum age of a counter, 1h to 3650d; required"),
-            .init("rate", .text("NUMBER"), "keys per second, 1000 to 1000000 (20000)"),
-            .init("dry-run", "change nothing; print what would be deleted"),
-            .init("json", "print a JSON object for each node"),
+            .init("older-than", value: .text("TIME"), help: "minimum age of a counter, 1h to 3650d; required"),
+            .init("rate", value: .text("NUMBER"), help: "keys per second, 1000 to 1000000 (20000)"),
+            .init("dry-run", help: "change nothing; print what would be deleted"),
+            .init("json", help: "print a JSON object for each node"),
         ],
         notes: """
             It first raises each node's low-water mark, which replaces deleted counters.
@@ -120,17 +120,17 @@ extension NumberRemoval.Report {
 
     fileprivate func json(_ node: String, isDry: Bool) -> String {
         var object = JSONObject()
-        object.add("schema", "redlock-forget-counters")
-        object.add("version", 1)
-        object.add("node", node)
-        object.add("dry_run", isDry)
-        object.add("low_water_mark", Int(lowWaterMark))
-        object.add("numbers", Int(numbers))
-        object.add("deleted", Int(deleted))
-        object.add("implausible", Int(implausible))
-        object.add("others", Int(others))
-        object.add("finished", failure == nil)
-        if let failure { object.add("failure", failure) }
+        object.add("schema", value: "redlock-forget-counters")
+        object.add("version", value: 1)
+        object.add("node", value: node)
+        object.add("dry_run", value: isDry)
+        object.add("low_water_mark", value: Int(lowWaterMark))
+        object.add("numbers", value: Int(numbers))
+        object.add("deleted", value: Int(deleted))
+        object.add("implausible", value: Int(implausible))
+        object.add("others", value: Int(others))
+        object.add("finished", value: failure == nil)
+        if let failure { object.add("failure", value: failure) }
         return object.text
     }
 }

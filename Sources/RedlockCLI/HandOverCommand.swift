@@ -23,9 +23,10 @@ enum HandOverCommand {
         let (resource, wait) = (Resource(bytes: name), try ClientOptions.wait(arguments, ttl: Redlock.defaultTTL))
         guard wait > .zero else { throw UsageError("a leader needs time to step down: --wait must be more than 0s") }
         let configuration = try ClientOptions.configuration(arguments)
-        return try await TicketCommands.using(arguments, configuration, conflict: ExitCode.heldByAnother) {
+        return try await TicketCommands.using(arguments, configuration: configuration, conflict: ExitCode.heldByAnother)
+        {
             redlock, log in
-            try await Acquisition(redlock, log).untilSignal {
+            try await Acquisition(redlock, log: log).untilSignal {
                 try await redlock.handOver(resource, waitingUpTo: wait)
                 return 0
             }

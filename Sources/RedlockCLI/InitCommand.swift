@@ -11,7 +11,7 @@ import RedlockSQL
 enum InitCommand {
     static let subcommand = Subcommand(
         "init", summary: "prepares new nodes, so that they grant at once",
-        options: RecordEditor.options + [.init("dry-run", "change nothing; print the SQL")],
+        options: RecordEditor.options + [.init("dry-run", help: "change nothing; print the SQL")],
         notes: """
             It declares Redis nodes empty, unless clients have used any of the nodes. Never
             run it after a restart. On SQL servers it creates the table.
@@ -27,7 +27,8 @@ enum InitCommand {
         let isComplete = await Task.detached {
             var declared: [NodeAddress] = []
             let hasTables = addresses.count { makeTable(at: $0, isDry: isDry, declared: &declared) } == addresses.count
-            return hasTables && (isDry || declareEmpty(addresses.filter { !declared.contains($0) }, keySpaces))
+            return hasTables
+                && (isDry || declareEmpty(addresses.filter { !declared.contains($0) }, keySpaces: keySpaces))
         }.value
         return isComplete ? 0 : ExitCode.unavailable
     }
@@ -65,11 +66,11 @@ enum InitCommand {
 
     /// Gives each Redis node a record without a quarantine. A node without a record beside one that has a record may have lost
     /// its locks, so every node must answer, and none may have one.
-    private static func declareEmpty(_ addresses: [NodeAddress], _ keySpaces: [KeySpace]) -> Bool {
+    private static func declareEmpty(_ addresses: [NodeAddress], keySpaces: [KeySpace]) -> Bool {
         guard addresses.contains(where: { $0.store == .redis }) else { return true }
         let nodes = addresses.compactMap { address in
             address.reportingFailure {
-                (address: address, editors: try RecordEditor.all(of: address, keySpaces, for: .locks))
+                (address: address, editors: try RecordEditor.all(of: address, keySpaces: keySpaces, for: .locks))
             }
         }
         let isComplete = nodes.count == addresses.count

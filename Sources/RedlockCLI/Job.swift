@@ -115,7 +115,7 @@ final class Job {
     /// A signal that came before the command was started.
     private(set) var signalBeforeStart: ReceivedSignal?
 
-    init(_ settings: Settings, _ terminal: ControllingTerminal, log: EventLog) {
+    init(_ settings: Settings, terminal: ControllingTerminal, log: EventLog) {
         self.terminal = terminal
         self.settings = settings
         self.log = log
@@ -168,7 +168,7 @@ extension Job {
         }
         guard case .ended(_, let status) = state else { preconditionFailure("the command has not ended") }
         if status != .exited(0), ending == nil, requests.isEmpty { failedAfter = .now - start }
-        return await finish(child, status)
+        return await finish(child, status: status)
     }
 
     private func start(_ environment: [[UInt8]]) throws -> ChildProcess {
@@ -183,7 +183,7 @@ extension Job {
         // Orphans stay descendants of this program.
         cprocess_adopt_orphans()
         do throws(ChildProcess.SpawnError) {
-            let child = try ChildProcess(settings.command, conditions)
+            let child = try ChildProcess(settings.command, conditions: conditions)
             state = .running(child)
             return child
         } catch {
@@ -191,10 +191,10 @@ extension Job {
         }
     }
 
-    private func finish(_ child: ChildProcess, _ status: ChildProcess.Status) async -> Outcome {
+    private func finish(_ child: ChildProcess, status: ChildProcess.Status) async -> Outcome {
         // A service manager signals all processes at once, and the command may be quicker than this program.
         MainLoop.shared.takePendingSignals()
-        let terminalKey = terminalKey(that: status, child)
+        let terminalKey = terminalKey(that: status, child: child)
         terminal.takeBack(from: child.id)
         let code =
             switch status {
@@ -204,10 +204,10 @@ extension Job {
             case .stopped: preconditionFailure("a stopped command has not ended")
             }
         if status == .unknown {
-            log.warning("the command has ended, and its exit code is not known", "exitCodeUnknown")
+            log.warning("the command has ended, and its exit code is not known", event: "exitCodeUnknown")
         }
         if let terminalKey, !mayHaveCaused(terminalKey) { TerminalKey.unhandled = terminalKey }
-        log.commandEnded(exitCode: code)
+        log.logCommandEnd(exitCode: code)
         let end = ContinuousClock.now
         func wasEnded(by number: Int32) -> Bool {
             requests[number].map { code == ExitCode.signal(number) || end - $0 < Self.reactionTime } ?? false
@@ -233,7 +233,7 @@ extension Job {
         return key.missedThisGroup && (wasSentByProcess || ending != nil || requests[SIGTERM] != nil)
     }
 
-    private func terminalKey(that ended: ChildProcess.Status, _ child: ChildProcess) -> TerminalKey? {
+    private func terminalKey(that ended: ChildProcess.Status, child: ChildProcess) -> TerminalKey? {
         guard case .signalled(let number) = ended, number == SIGINT || number == SIGQUIT else { return nil }
         if terminal.belongs(to: child.id) { return TerminalKey(number: number, missedThisGroup: true) }
         return keySignals.contains(number) ? TerminalKey(number: number, missedThisGroup: false) : nil
@@ -259,12 +259,12 @@ extension Job {
         ending = Ending(start: now)
         killTime = killTime ?? now + settings.grace
         guard runningChild != nil else { return terminateRest(of: child) }
-        signalForEnding(SIGTERM, child, loss)
+        signalForEnding(SIGTERM, child: child, loss: loss)
         // A stopped process does not handle SIGTERM before it continues.
-        signalForEnding(SIGCONT, child, loss)
+        signalForEnding(SIGCONT, child: child, loss: loss)
         MainThread.start {
             await MainThread.sleep(until: now + self.settings.grace)
-            if self.runningChild != nil { self.signalForEnding(SIGKILL, child, loss) }
+            if self.runningChild != nil { self.signalForEnding(SIGKILL, child: child, loss: loss) }
         }
     }
 
@@ -272,11 +272,11 @@ extension Job {
     func stepDown() {
         guard let child = leader, requests[SIGTERM] == nil, ending == nil else { return }
         requests[SIGTERM] = .now
-        log.warning("a hand-over was requested; the lock is released when the command has ended", "stepsDown")
+        log.warning("a hand-over was requested; the lock is released when the command has ended", event: "stepsDown")
         for number in [SIGTERM, SIGCONT] { try? descendants.signal(number, of: child) }
     }
 
-    private func signalForEnding(_ number: Int32, _ child: ChildProcess, _ loss: String) {
+    private func signalForEnding(_ number: Int32, child: ChildProcess, loss: String) {
         do throws(ChildProcess.SignalFailure) {
             try descendants.signal(number, of: child)
         } catch .notPermitted {
@@ -285,7 +285,7 @@ extension Job {
             log.warning(
                 "\(loss); the command (process \(child.id)) runs on WITHOUT the lock: it runs as another user, and redlock "
                     + "may not signal it",
-                "commandCannotBeEnded")
+                event: "commandCannotBeEnded")
         } catch {}
     }
 }
@@ -328,7 +328,7 @@ extension Job {
             log.warning(
                 "descendants of the command run on WITHOUT the lock: they run as another user, and redlock "
                     + "may not signal them",
-                "commandCannotBeEnded")
+                event: "commandCannotBeEnded")
         } catch {}
     }
 }
@@ -378,7 +378,7 @@ extension Job {
                 log.warning(
                     "signal \(signal.number) was not passed on: the command (process \(child.id)) runs as another user, and "
                         + "redlock may not signal it",
-                    "signalNotForwarded")
+                    event: "signalNotForwarded")
             } catch {}
             return true
         }
@@ -392,7 +392,7 @@ extension Job {
         }
         ChildProcess.reapOthers(than: child)
         guard waiting != nil, let status = child.poll() else { return }
-        if case .stopped(let signal) = status { return commandStopped(child, by: signal) }
+        if case .stopped(let signal) = status { return handleStop(child, by: signal) }
         state = .ended(child, status)
         // Children behind the command were left for this call.
         ChildProcess.reapOthers(than: nil)
@@ -401,7 +401,7 @@ extension Job {
 
     /// Handles a stopped command. If the command wants the terminal and this program's group has it, the command gets
     /// it. If job control stopped the command, this program stops with it, as the shell expects.
-    private func commandStopped(_ child: ChildProcess, by signal: Int32) {
+    private func handleStop(_ child: ChildProcess, by signal: Int32) {
         let wantsTerminal = signal == SIGTTIN || signal == SIGTTOU
         if wantsTerminal, terminal.isOurs { return terminal.give(to: child.id) }
         let hasTerminal = terminal.belongs(to: child.id)

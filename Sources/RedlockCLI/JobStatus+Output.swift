@@ -21,13 +21,13 @@ extension JobStatus? {
 
     var json: JSONObject {
         var object = JSONObject()
-        object.add("state", map { $0.running == nil ? "idle" : "running" } ?? "never_ran")
+        object.add("state", value: map { $0.running == nil ? "idle" : "running" } ?? "never_ran")
         let attempts = [
             ("running", self?.running), ("interrupted", self?.interrupted), ("last_success", self?.lastSuccess),
             ("last_failure", self?.lastFailure),
         ]
-        for case (let name, let attempt?) in attempts { object.add(name, attempt.json) }
-        if let run = self?.lastSkipped { object.add("last_skipped", run) }
+        for case (let name, let attempt?) in attempts { object.add(name, value: attempt.json) }
+        if let run = self?.lastSkipped { object.add("last_skipped", value: run) }
         return object
     }
 }
@@ -38,13 +38,13 @@ extension JobStatus.Attempt {
 
     fileprivate var json: JSONObject {
         var object = JSONObject()
-        object.add("run", run)
-        object.add("attempt", number)
-        object.add("holder", holder)
-        object.add("started_unix", Int(startTime.components.seconds))
-        if let duration { object.add("duration_us", Int(duration / .microseconds(1))) }
-        if let failure { object.add("reason", failure) }
-        if let exitCode { object.add("exit_code", Int(exitCode)) }
+        object.add("run", value: run)
+        object.add("attempt", value: number)
+        object.add("holder", value: holder)
+        object.add("started_unix", value: Int(startTime.components.seconds))
+        if let duration { object.add("duration_us", value: Int(duration / .microseconds(1))) }
+        if let failure { object.add("reason", value: failure) }
+        if let exitCode { object.add("exit_code", value: Int(exitCode)) }
         return object
     }
 }

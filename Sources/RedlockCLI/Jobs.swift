@@ -16,11 +16,11 @@ final class Jobs {
     init(_ settings: Job.Settings, log: EventLog) {
         self.settings = settings
         self.log = log
-        current = Job(settings, terminal, log: log)
+        current = Job(settings, terminal: terminal, log: log)
     }
 
     /// Prepares the next run.
-    func renew() { current = Job(settings, terminal, log: log) }
+    func renew() { current = Job(settings, terminal: terminal, log: log) }
 
     /// Handles a signal that this program received.
     ///
@@ -59,10 +59,10 @@ extension RunCommand {
     /// Runs the command under the lock, again and again, until a signal or a refused password ends it. Until it has run once, a
     /// command that cannot be started ends this program too, because that is usually a mistake in the arguments.
     @MainThread
-    static func runForever(_ jobs: Jobs, _ options: RunOptions, _ redlock: Redlock, _ log: EventLog) async -> Outcome {
+    static func runForever(_ jobs: Jobs, options: RunOptions, redlock: Redlock, log: EventLog) async -> Outcome {
         var (hasRun, failures) = (false, 0)
         while true {
-            let outcome = await run(jobs.current, options, redlock, log)
+            let outcome = await run(jobs.current, options: options, redlock: redlock, log: log)
             hasRun = hasRun || jobs.current.hasStarted
             switch outcome {
             case .skipped: return outcome
@@ -71,15 +71,15 @@ extension RunCommand {
             case .notStarted(let error as RedlockError) where error.code == .accessDenied: return outcome
             case .notStarted(let error):
                 guard hasRun else { return outcome }
-                log.warning("\(error); retrying", "startsAgain")
+                log.warning("\(error); retrying", event: "startsAgain")
             case .done(let end):
                 log.warning(
                     "the command has ended with exit code \(end.exitCode); it starts again under the lock",
-                    "startsAgain")
+                    event: "startsAgain")
             case .lost(let error, _):
                 log.warning(
                     "\(EventLog.words(error.description)); the command starts again when the lock is held again",
-                    "startsAgain")
+                    event: "startsAgain")
             }
             failures = jobs.current.hasFailed(within: longestPause) ? failures + 1 : 0
             jobs.renew()

@@ -19,7 +19,7 @@ extension [LockStatus] {
                 String(status.waiting),
             ] + (status.holders.isEmpty ? status.owner.map { [$0] } ?? [] : status.holders).cells
         }
-        return LockStatus.table(header, rows)
+        return LockStatus.table(header, rows: rows)
     }
 }
 
@@ -41,52 +41,52 @@ extension LockStatus {
         let style: Console.Style = state == .held || state == .free ? .good : state == .unclear ? .bad : .warning
         let header = ["node", "left", "fencing", "waiting"] + (hasRevisions ? ["revision"] : []) + ["owner", "holder"]
         let queue = waiters.enumerated().map { [String($0 + 1), $1.description] }
-        return Self.table(header, rows) + "\n\n"
-            + (queue.isEmpty ? "" : Self.table(["position", "waiter"], queue) + "\n\n")
-            + Console.styled("\(self).", style)
+        return Self.table(header, rows: rows) + "\n\n"
+            + (queue.isEmpty ? "" : Self.table(["position", "waiter"], rows: queue) + "\n\n")
+            + Console.styled("\(self).", style: style)
     }
 
-    fileprivate static func table(_ header: [String], _ rows: [[String]]) -> String {
+    fileprivate static func table(_ header: [String], rows: [[String]]) -> String {
         let lines = Columns.aligned([header] + rows, left: header.count)
-        return ([Console.styled(lines[0], .strong)] + lines.dropFirst()).joined(separator: "\n")
+        return ([Console.styled(lines[0], style: .strong)] + lines.dropFirst()).joined(separator: "\n")
     }
 
     /// One line. Later versions may add members and states; `version` changes if the meaning of a member changes.
     var json: JSONObject {
         var object = JSONObject()
-        object.add("schema", "redlock-status")
-        object.add("version", 1)
-        object.add("time", Timestamp.now)
-        object.add("resource", resource.jsonText)
-        object.add("state", state.rawValue)
-        object.add("exit_code", Int(exitCode))
+        object.add("schema", value: "redlock-status")
+        object.add("version", value: 1)
+        object.add("time", value: Timestamp.now)
+        object.add("resource", value: resource.jsonText)
+        object.add("state", value: state.rawValue)
+        object.add("exit_code", value: Int(exitCode))
         owner?.add(to: &object)
-        if kind != .exclusive { object.add("kind", kind.rawValue) }
-        if let permits { object.add("permits", permits) }
+        if kind != .exclusive { object.add("kind", value: kind.rawValue) }
+        if let permits { object.add("permits", value: permits) }
         if kind != .exclusive {
-            object.add("holders", holders.map(\.json))
-            object.add("holder_count", holderCount)
+            object.add("holders", values: holders.map(\.json))
+            object.add("holder_count", value: holderCount)
         }
-        if !waiters.isEmpty { object.add("waiters", waiters.map(\.json)) }
-        if let remaining { object.add("remaining_us", remaining.microseconds) }
-        if let fencingToken { object.add("fencing_token", Int(fencingToken)) }
-        object.add("waiting", waiting)
-        if hasWaitingWriter { object.add("writer_waits", true) }
-        object.add("keys", keys)
-        object.add("answers", answers)
+        if !waiters.isEmpty { object.add("waiters", values: waiters.map(\.json)) }
+        if let remaining { object.add("remaining_us", value: remaining.microseconds) }
+        if let fencingToken { object.add("fencing_token", value: Int(fencingToken)) }
+        object.add("waiting", value: waiting)
+        if hasWaitingWriter { object.add("writer_waits", value: true) }
+        object.add("keys", value: keys)
+        object.add("answers", value: answers)
         object.add(
             "nodes",
-            nodes.map { node in
+            values: nodes.map { node in
                 var object = JSONObject()
-                object.add("node", node.node)
+                object.add("node", value: node.node)
                 node.owner?.add(to: &object)
-                if let remaining = node.remaining { object.add("remaining_us", remaining.microseconds) }
-                if let token = node.fencingToken { object.add("fencing_token", Int(token)) }
-                if let waiting = node.waiting { object.add("waiting", waiting) }
-                if let revision = node.revision { object.add("revision", Int(revision)) }
+                if let remaining = node.remaining { object.add("remaining_us", value: remaining.microseconds) }
+                if let token = node.fencingToken { object.add("fencing_token", value: Int(token)) }
+                if let waiting = node.waiting { object.add("waiting", value: waiting) }
+                if let revision = node.revision { object.add("revision", value: Int(revision)) }
                 if let failure = node.failure {
-                    object.add("failure", failure.kind.rawValue)
-                    if !failure.detail.isEmpty { object.add("detail", failure.detail) }
+                    object.add("failure", value: failure.kind.rawValue)
+                    if !failure.detail.isEmpty { object.add("detail", value: failure.detail) }
                 }
                 return object
             })
@@ -114,17 +114,17 @@ extension LockStatus.Owner {
     }
 
     fileprivate func add(to object: inout JSONObject) {
-        object.add("owner_id", id)
-        if !name.isEmpty { object.add("holder", name) }
-        if isForeign { object.add("foreign", true) }
+        object.add("owner_id", value: id)
+        if !name.isEmpty { object.add("holder", value: name) }
+        if isForeign { object.add("foreign", value: true) }
     }
 }
 
 extension LockStatus.Waiter {
     fileprivate var json: JSONObject {
         var object = JSONObject()
-        if !name.isEmpty { object.add("holder", name) }
-        object.add("kind", kind.rawValue)
+        if !name.isEmpty { object.add("holder", value: name) }
+        object.add("kind", value: kind.rawValue)
         return object
     }
 }

@@ -10,16 +10,19 @@ package enum NodeOptions {
 
     /// The settings that say where the locks are.
     static let options = [
-        Option("config", .input("FILE"), "a file with the variables below (\(Arguments.usualFile))").orVariable(
-            "REDLOCK_CONFIG"),
-        Option("node", .text("URL"), "a node; repeat for each node").orVariable(variable),
-        Option("key-prefix", .bytes("TEXT"), "text before RESOURCE in its key").orVariable("REDLOCK_KEY_PREFIX"),
-        Option("partitions", .text("COUNT"), "hash slots to use on a cluster (1)").orVariable("REDLOCK_PARTITIONS"),
-        Option("tls-ca", .input("FILE"), "CA certificates (the system's)").orVariable("REDLOCK_TLS_CA"),
-        Option("tls-cert", .input("FILE"), "client certificate").orVariable("REDLOCK_TLS_CERT"),
-        Option("tls-key", .input("FILE"), "its key, without a passphrase").orVariable("REDLOCK_TLS_KEY"),
-        .missing("nodes", "write --node URL for each node, or set REDLOCK_NODES"),
-        .missing("nodes-file", "write REDLOCK_NODES=URL,URL into a file, and name that by --config"),
+        Option("config", value: .input("FILE"), help: "a file with the variables below (\(Arguments.usualFile))")
+            .orVariable(
+                "REDLOCK_CONFIG"),
+        Option("node", value: .text("URL"), help: "a node; repeat for each node").orVariable(variable),
+        Option("key-prefix", value: .bytes("TEXT"), help: "text before RESOURCE in its key").orVariable(
+            "REDLOCK_KEY_PREFIX"),
+        Option("partitions", value: .text("COUNT"), help: "hash slots to use on a cluster (1)").orVariable(
+            "REDLOCK_PARTITIONS"),
+        Option("tls-ca", value: .input("FILE"), help: "CA certificates (the system's)").orVariable("REDLOCK_TLS_CA"),
+        Option("tls-cert", value: .input("FILE"), help: "client certificate").orVariable("REDLOCK_TLS_CERT"),
+        Option("tls-key", value: .input("FILE"), help: "its key, without a passphrase").orVariable("REDLOCK_TLS_KEY"),
+        .missing("nodes", replacement: "write --node URL for each node, or set REDLOCK_NODES"),
+        .missing("nodes-file", replacement: "write REDLOCK_NODES=URL,URL into a file, and name that by --config"),
     ].under(heading)
     static let heading = "Settings that all clients share"
 

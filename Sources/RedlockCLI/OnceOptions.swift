@@ -19,15 +19,15 @@ struct OnceOptions: Sendable {
     private static let usualDelay = Duration.seconds(600)
 
     static let options: [Option] = [
-        .init("schedule", .text("CRON"), "once for the time that is due: '0 3 * * *'"),
-        .init("time-zone", .text("ZONE"), "of --schedule: Europe/Berlin (CRON_TZ, or else TZ)"),
-        .init("every", .text("PERIOD"), "once for each period, with an offset in UTC: 15m, 1d+3h"),
-        .init("once", .text("NAME"), "once for this name, such as a date or a version"),
-        .init("once-for", .text("TIME"), "how long the nodes remember the run, at least (1d)"),
-        .init("once-ok", "exit with 0 if it is done, skipped or runs elsewhere"),
-        .init("attempts", .text("COUNT"), "how often a run may fail, on all machines (3)"),
-        .init("retry-delay", .text("TIME"), "pause after a failure; it doubles each time (5s)"),
-        .init("starting-deadline", .text("TIME"), "skip a run not begun by then (none)"),
+        .init("schedule", value: .text("CRON"), help: "once for the time that is due: '0 3 * * *'"),
+        .init("time-zone", value: .text("ZONE"), help: "of --schedule: Europe/Berlin (CRON_TZ, or else TZ)"),
+        .init("every", value: .text("PERIOD"), help: "once for each period, with an offset in UTC: 15m, 1d+3h"),
+        .init("once", value: .text("NAME"), help: "once for this name, such as a date or a version"),
+        .init("once-for", value: .text("TIME"), help: "how long the nodes remember the run, at least (1d)"),
+        .init("once-ok", help: "exit with 0 if it is done, skipped or runs elsewhere"),
+        .init("attempts", value: .text("COUNT"), help: "how often a run may fail, on all machines (3)"),
+        .init("retry-delay", value: .text("TIME"), help: "pause after a failure; it doubles each time (5s)"),
+        .init("starting-deadline", value: .text("TIME"), help: "skip a run not begun by then (none)"),
     ]
 
     /// Nil if the arguments have no run.

@@ -49,7 +49,7 @@ struct ProcessStart: Sendable {
             // `open` returns the lowest free descriptor. That is this one, because the lower ones are filled. Without
             // /dev, any descriptor will do.
             if unsafe open("/dev/null", O_RDWR | O_CLOEXEC) < 0 {
-                _ = makeSocket(AF_UNIX, .datagram)
+                _ = makeSocket(AF_UNIX, kind: .datagram)
             }
         }
     }

@@ -8,7 +8,7 @@ import RedlockRedis
 /// The client of subcommands that look at locks and acquire none.
 struct ReadOnlyClient {
     static let options: [Option] =
-        [Option("timeout", .text("TIME"), "how long to wait for a node (1s)")] + NodeOptions.options
+        [Option("timeout", value: .text("TIME"), help: "how long to wait for a node (1s)")] + NodeOptions.options
 
     private static let timeoutLimits: ClosedRange<Duration> = .milliseconds(10) ... .seconds(60)
 

@@ -52,7 +52,7 @@ final class RecordEditor {
     deinit { link.end() }
 
     /// An editor for each record of the node. On a cluster, every partition has one.
-    static func all(of address: NodeAddress, _ keySpaces: [KeySpace], for purpose: RedisLinks.Purpose) throws
+    static func all(of address: NodeAddress, keySpaces: [KeySpace], for purpose: RedisLinks.Purpose) throws
         -> [RecordEditor]
     {
         let first = try RecordEditor(address, keys: keySpaces[0], for: purpose)

@@ -5,7 +5,7 @@ import RedlockPlatform
 package enum RedlockCommand {
     static let program = Program(
         "redlock", summary: "a lock over independent nodes", version: version,
-        [
+        subcommands: [
             RunCommand.subcommand, StatusCommand.subcommand, StatusCommand.list, BreakCommand.subcommand,
             HandOverCommand.subcommand,
             DoctorCommand.subcommand, InitCommand.subcommand, TicketCommands.acquire, TicketCommands.extend,
@@ -15,7 +15,7 @@ package enum RedlockCommand {
 
     private static let admin = Program(
         "redlock admin", summary: "runs rare maintenance tasks on the nodes", version: version,
-        [CarryOverCommand.subcommand, ForgetCountersCommand.subcommand])
+        subcommands: [CarryOverCommand.subcommand, ForgetCountersCommand.subcommand])
 
     /// The inherited state of the process. It must be used before anything else.
     static let start = ProcessStart()

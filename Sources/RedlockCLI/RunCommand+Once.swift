@@ -19,18 +19,18 @@ extension RunCommand {
         var request = try JobRequest(
             options.resource, run: once.run, of: once.timetable, ttl: options.ttl, memory: once.memory,
             policy: once.policy, configuration: redlock.configuration)
-        if let warning = once.lateStartWarning { log.warning(warning, "lateStart") }
+        if let warning = once.lateStartWarning { log.warning(warning, event: "lateStart") }
         var wait = redlock.wait(upTo: max(options.wait, shortestWait))
         let skipped = Outcome.skipped(exitCode: once.isContentWithOthers ? 0 : ExitCode.alreadyDone)
         do {
-            switch try await redlock.beginRun(&request, .exclusive, &wait) {
+            switch try await redlock.beginRun(&request, kind: .exclusive, wait: &wait) {
             case .begun(let attempt, let holder):
                 return try await work(job, on: attempt, as: holder, options: options, redlock: redlock, log: log)
             case .declined(.gaveUp(let last)): throw RedlockError(attemptsExhaustedBy: last, of: options.resource)
             case .declined(.done): log.leftToOthers(request.run, of: options.resource, isDone: true)
             case .declined:
                 log.warning(
-                    "run \(request.run) is skipped: --starting-deadline has passed", "tooLate"
+                    "run \(request.run) is skipped: --starting-deadline has passed", event: "tooLate"
                 )
             }
         } catch let error as RedlockError where error.code == .heldByAnother && once.isContentWithOthers {
@@ -62,7 +62,8 @@ extension RunCommand {
         }
         let loss = await holder.lease.lossOrLapse() ?? end.ending.map { _ in lossWhileStopped(of: options.resource) }
         let outcome = RunAttempt.Outcome(end, loss: loss)
-        let watch = outcome == .succeeded ? watchRelease(job, upTo: options.ttl, exitCode: ExitCode.lost, log) : nil
+        let watch =
+            outcome == .succeeded ? watchRelease(job, upTo: options.ttl, exitCode: ExitCode.lost, log: log) : nil
         defer { watch?.cancel() }
         do { try await holder.finish(outcome) } catch { return .lost(error, end) }
         return loss.map { .lost($0, end) } ?? .done(end)

@@ -22,7 +22,7 @@ enum RunCommand {
         let log = EventLog(format: options.format, isEndless: options.isForever)
         let redlock: Redlock
         do {
-            redlock = try log.client(of: options.nodes, options.configuration)
+            redlock = try log.client(of: options.nodes, configuration: options.configuration)
         } catch let error as RedlockError {
             log.failure(EventLog.words(error.message), code: error.code.rawValue, hint: log.hint(for: error.code))
             return error.code == .invalidArgument ? ExitCode.usage : ExitCode.system
@@ -37,7 +37,8 @@ enum RunCommand {
         // Until the command starts, a signal ends the wait, even between two leases.
         let running = MainThread.start {
             options.isForever
-                ? await runForever(jobs, options, redlock, log) : await run(jobs.current, options, redlock, log)
+                ? await runForever(jobs, options: options, redlock: redlock, log: log)
+                : await run(jobs.current, options: options, redlock: redlock, log: log)
         }
         MainLoop.shared.handleSignals { signal in
             if !jobs.take(signal) { running.cancel() }
@@ -45,7 +46,7 @@ enum RunCommand {
         let outcome: Outcome
         do { outcome = try await running.value } catch { outcome = .notStarted(error) }
         await redlock.shutdown()
-        return exitCode(outcome, jobs.current, log, options, heldByParent: parent)
+        return exitCode(outcome, job: jobs.current, log: log, options: options, heldByParent: parent)
     }
 
     enum Outcome {
@@ -62,7 +63,7 @@ enum RunCommand {
     /// until the same deadline.
     @MainThread
     static func run(
-        _ job: Job, _ options: RunOptions, _ redlock: Redlock, _ log: EventLog
+        _ job: Job, options: RunOptions, redlock: Redlock, log: EventLog
     ) async -> Outcome {
         log.beginWait(
             for: options.resource, on: redlock,
@@ -75,8 +76,10 @@ enum RunCommand {
             while true {
                 let lease = try await redlock.acquire(
                     options.resource, options.kind, ttl: options.ttl, &wait, renewal: .scoped)
-                if let outcome = await run(job, under: lease, options, redlock, log) { return outcome }
-                try await redlock.giveUp(lease, &wait)
+                if let outcome = await run(job, under: lease, options: options, redlock: redlock, log: log) {
+                    return outcome
+                }
+                try await redlock.giveUp(lease, wait: &wait)
             }
         } catch {
             return .notStarted(await redlock.namingHolder(in: error))
@@ -86,11 +89,11 @@ enum RunCommand {
     /// Runs the command under the lease; nil if the lease was over before the start.
     @MainThread
     private static func run(
-        _ job: Job, under lease: Lease, _ options: RunOptions, _ redlock: Redlock, _ log: EventLog
+        _ job: Job, under lease: Lease, options: RunOptions, redlock: Redlock, log: EventLog
     ) async -> Outcome? {
         do {
             let outcome = try await execute(job, under: lease, options: options, redlock: redlock)
-            return await finish(lease, after: job, outcome, options, log)
+            return await finish(lease, after: job, outcome: outcome, options: options, log: log)
         } catch is Job.LockIsOver {
             return nil
         } catch {
@@ -127,12 +130,12 @@ enum RunCommand {
     /// Releases the lease after the command has run.
     @MainThread
     private static func finish(
-        _ lease: Lease, after job: Job, _ outcome: Job.Outcome, _ options: RunOptions, _ log: EventLog
+        _ lease: Lease, after job: Job, outcome: Job.Outcome, options: RunOptions, log: EventLog
     ) async -> Outcome {
         // Only the release depends on this, so it need not come at the start of the command.
         lease.beginWork(options.kind)
         let code = outcome.ending != nil ? ExitCode.lost : outcome.exitCode
-        let watch = options.minimumHold != nil ? watchRelease(job, upTo: options.ttl, exitCode: code, log) : nil
+        let watch = options.minimumHold != nil ? watchRelease(job, upTo: options.ttl, exitCode: code, log: log) : nil
         defer { watch?.cancel() }
         do {
             try await lease.releaseAfterWork()
@@ -142,7 +145,7 @@ enum RunCommand {
         if lease.isMinimumHoldLost {
             log.warning(
                 "too few nodes confirmed the hold for --at-least: another process may get it earlier",
-                RedlockError.Code.notRemembered.rawValue)
+                event: RedlockError.Code.notRemembered.rawValue)
         }
         guard outcome.ending != nil else { return .done(outcome) }
         return .lost(lossWhileStopped(of: lease.resource), outcome)
@@ -155,7 +158,7 @@ enum RunCommand {
 
     /// Prints a line if the nodes take long to keep what the release leaves, and ends the program if it is asked to end.
     @MainThread
-    static func watchRelease(_ job: Job, upTo limit: Duration, exitCode: Int32, _ log: EventLog) -> Task<
+    static func watchRelease(_ job: Job, upTo limit: Duration, exitCode: Int32, log: EventLog) -> Task<
         Void, any Error
     > {
         MainThread.start {
@@ -166,7 +169,7 @@ enum RunCommand {
                 guard look == 0 else { continue }
                 log.warning(
                     "the command has ended; waiting up to \(limit.argument) for the nodes to record that",
-                    "waiting")
+                    event: "waiting")
             }
             log.failure(
                 "the command has ended, but too few nodes have recorded that: another process may run it again",
@@ -181,7 +184,7 @@ enum RunCommand {
 extension RunCommand {
     @MainThread
     private static func exitCode(
-        _ outcome: Outcome, _ job: Job, _ log: EventLog, _ options: RunOptions, heldByParent parent: HeldLocks.Holder?
+        _ outcome: Outcome, job: Job, log: EventLog, options: RunOptions, heldByParent parent: HeldLocks.Holder?
     ) -> Int32 {
         switch outcome {
         case .done(let outcome):

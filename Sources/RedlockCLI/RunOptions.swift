@@ -32,29 +32,35 @@ struct RunOptions: Sendable {
 
     static let options: [Option] =
         [
-            Option("ttl", .text("TIME"), "how long a dead holder blocks (30s)").orVariable("REDLOCK_TTL"),
-            Option("wait", short: "w", .text("TIME"), "wait for a holder, or `forever` (ttl + 5s, min 35s)").also(
+            Option("ttl", value: .text("TIME"), help: "how long a dead holder blocks (30s)").orVariable("REDLOCK_TTL"),
+            Option(
+                "wait", short: "w", value: .text("TIME"), help: "wait for a holder, or `forever` (ttl + 5s, min 35s)"
+            ).also(
                 "timeout"),
-            Option("nonblock", short: "n", "do not wait for a holder").also("nb"),
-            Option("conflict-exit-code", short: "E", .text("CODE"), "exit code if the lock is held, 0 to 255 (75)"),
-            Option("exclusive", short: "x", "run beside no other command (the default)"),
-            Option("shared", short: "s", "run beside other --shared commands, and no others"),
-            Option("permits", .text("COUNT"), "run beside up to COUNT - 1 others"),
-            Option("fencing", "get a fencing token in REDLOCK_FENCING_TOKEN"),
-            Option("at-least", .text("TIME"), "hold the lock this long, even if COMMAND is quicker"),
-            Option("max-hold", .text("TIME"), "end COMMAND by this time (no limit)"),
+            Option("nonblock", short: "n", help: "do not wait for a holder").also("nb"),
+            Option(
+                "conflict-exit-code", short: "E", value: .text("CODE"),
+                help: "exit code if the lock is held, 0 to 255 (75)"),
+            Option("exclusive", short: "x", help: "run beside no other command (the default)"),
+            Option("shared", short: "s", help: "run beside other --shared commands, and no others"),
+            Option("permits", value: .text("COUNT"), help: "run beside up to COUNT - 1 others"),
+            Option("fencing", help: "get a fencing token in REDLOCK_FENCING_TOKEN"),
+            Option("at-least", value: .text("TIME"), help: "hold the lock this long, even if COMMAND is quicker"),
+            Option("max-hold", value: .text("TIME"), help: "end COMMAND by this time (no limit)"),
         ].under("The lock") + OnceOptions.options.under("A job that runs once, on one of many machines")
         + [
-            Option("forever", "start COMMAND again whenever the lock is held again"),
-            Option("grace", .text("TIME"), "time from SIGTERM to SIGKILL after a loss (ttl / 10)"),
-            Option("release-at-exit", "release when COMMAND ends, though its descendants run on"),
+            Option("forever", help: "start COMMAND again whenever the lock is held again"),
+            Option("grace", value: .text("TIME"), help: "time from SIGTERM to SIGKILL after a loss (ttl / 10)"),
+            Option("release-at-exit", help: "release when COMMAND ends, though its descendants run on"),
             ClientOptions.holder,
-            Option("json", "print events to standard error as lines of JSON"),
-            Option("verbose", short: "v", "print events to standard error as lines of text"),
+            Option("json", help: "print events to standard error as lines of JSON"),
+            Option("verbose", short: "v", help: "print events to standard error as lines of text"),
         ].under("The command") + ClientOptions.options
         + [
-            .missing("command", short: "c", "write RESOURCE -- sh -c 'COMMAND'"),
-            .missing("priority", "candidates lead in the order in which they came; `redlock hand-over` moves a leader"),
+            .missing("command", short: "c", replacement: "write RESOURCE -- sh -c 'COMMAND'"),
+            .missing(
+                "priority",
+                replacement: "candidates lead in the order in which they came; `redlock hand-over` moves a leader"),
         ]
 
     /// The end of the help.

@@ -9,11 +9,11 @@ enum StatusCommand {
     static let subcommand = Subcommand(
         "status", operands: "[RESOURCE...]", summary: "reports who holds locks, and how the runs of jobs went",
         options: ReadOnlyClient.options + [
-            .init("prefix", .bytes("TEXT"), "all locks whose names begin with TEXT"),
-            .init("max-age", .text("TIME"), "exit with 0 if the job has succeeded within TIME, else 1"),
-            .init("watch", "repeat, and print changes"),
-            .init("interval", .text("TIME"), "time between two reports with --watch (1s)"),
-            .init("json", "print a JSON object for each resource"),
+            .init("prefix", value: .bytes("TEXT"), help: "all locks whose names begin with TEXT"),
+            .init("max-age", value: .text("TIME"), help: "exit with 0 if the job has succeeded within TIME, else 1"),
+            .init("watch", help: "repeat, and print changes"),
+            .init("interval", value: .text("TIME"), help: "time between two reports with --watch (1s)"),
+            .init("json", help: "print a JSON object for each resource"),
         ],
         notes: """
             It changes nothing, and needs permission to read the keys.
@@ -25,7 +25,7 @@ enum StatusCommand {
 
     static let list = Subcommand(
         "list", operands: "[PREFIX]", summary: "lists the locks that are held, by a search of all keys",
-        options: [Option("json", "print a JSON object for each lock")] + ReadOnlyClient.options,
+        options: [Option("json", help: "print a JSON object for each lock")] + ReadOnlyClient.options,
         notes: """
             It leaves out the keys of other libraries; `redlock status` shows those.
             exit: 0 done, 64 wrong arguments, 69 the list may be incomplete
@@ -54,7 +54,7 @@ enum StatusCommand {
         return try await ReadOnlyClient.using(arguments) { readOnlyClient in
             func look() async throws -> View {
                 guard let prefix else { return try await view(of: named, by: readOnlyClient.redlock) }
-                return try await search(prefix, readOnlyClient)
+                return try await search(prefix, readOnlyClient: readOnlyClient)
             }
             guard arguments.has("watch") else {
                 let view = try await look()
@@ -93,12 +93,12 @@ enum StatusCommand {
 
         func json(_ status: LockStatus) -> String {
             var object = status.json
-            if let job = jobs[status.resource] { object.add("job", job.json) }
+            if let job = jobs[status.resource] { object.add("job", value: job.json) }
             return object.text
         }
     }
 
-    private static func search(_ prefix: [UInt8], _ readOnlyClient: ReadOnlyClient) async throws -> View {
+    private static func search(_ prefix: [UInt8], readOnlyClient: ReadOnlyClient) async throws -> View {
         let limit = Redlock.resourcesPerStatus
         let found = try await readOnlyClient.search(
             prefix, limit: limit, within: readOnlyClient.redlock.configuration.nodeTimeout * timeoutsPerSearch)
@@ -182,7 +182,7 @@ enum StatusCommand {
     /// reader.
     @MainThread
     private static func watch(
-        _ redlock: Redlock, every interval: Duration, asJSON: Bool, _ look: () async throws -> View
+        _ redlock: Redlock, every interval: Duration, asJSON: Bool, _ readView: () async throws -> View
     ) async throws {
         var last = View(statuses: [])
         while Console.isOutputRead {

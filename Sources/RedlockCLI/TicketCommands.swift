@@ -8,8 +8,8 @@ enum TicketCommands {
     static let acquire = Subcommand(
         "acquire", operands: "RESOURCE", summary: "acquires a lock for later steps, and prints its ticket",
         options: [
-            Option("fencing", "get a fencing token: `cut -d. -f4` of the ticket"),
-            Option("ttl", .text("TIME"), "how long the lock lasts (1h)").orVariable("REDLOCK_TTL"),
+            Option("fencing", help: "get a fencing token: `cut -d. -f4` of the ticket"),
+            Option("ttl", value: .text("TIME"), help: "how long the lock lasts (1h)").orVariable("REDLOCK_TTL"),
         ] + options(["wait", "nonblock", "conflict-exit-code"]),
         notes: """
             Nothing renews the lock. If the script dies, it lasts for the rest of its ttl;
@@ -62,8 +62,8 @@ enum TicketCommands {
         let wait = try ClientOptions.wait(arguments, ttl: ttl)
         let conflict = Int32(
             try arguments.number("conflict-exit-code", 0...255, otherwise: Int(ExitCode.heldByAnother)))
-        return try await using(arguments, configuration, conflict: conflict) { redlock, log in
-            try await Acquisition(redlock, log).run(Resource(bytes: name), ttl: ttl, wait: wait)
+        return try await using(arguments, configuration: configuration, conflict: conflict) { redlock, log in
+            try await Acquisition(redlock, log: log).run(Resource(bytes: name), ttl: ttl, wait: wait)
         }
     }
 
@@ -106,7 +106,7 @@ enum TicketCommands {
             Console.complain("redlock: the ticket was made with --key-prefix \(prefix.shellWord), so that is used")
             configuration.keyPrefixBytes = prefix
         }
-        return try await using(arguments, configuration) { redlock, _ in
+        return try await using(arguments, configuration: configuration) { redlock, _ in
             if redlock.hasOtherNodes(than: ticket) {
                 Console.complain("redlock: the ticket was made with another list of nodes, or other names for them")
             }
@@ -121,12 +121,12 @@ enum TicketCommands {
     /// - Parameter conflict: The exit code if the lock is held; nil for a subcommand that does not wait for one.
     @MainThread
     static func using(
-        _ arguments: Arguments, _ configuration: Redlock.Configuration, conflict: Int32? = nil,
+        _ arguments: Arguments, configuration: Redlock.Configuration, conflict: Int32? = nil,
         _ body: (Redlock, EventLog) async throws -> Int32
     ) async throws -> Int32 {
         let log = EventLog(format: .quiet)
         do {
-            let redlock = try log.client(of: try NodeOptions.urls(arguments), configuration)
+            let redlock = try log.client(of: try NodeOptions.urls(arguments), configuration: configuration)
             return try await redlock.shuttingDown { try await body(redlock, log) }
         } catch let error as RedlockError {
             guard error.code != .invalidArgument else { throw UsageError(EventLog.words(error.message)) }

@@ -43,9 +43,9 @@ package struct Arguments: Sendable {
                 continue
             }
             if word[1] == Self.dash {
-                try takeLong(word, &words)
+                try takeLong(word, words: &words)
             } else {
-                try takeLetters(word, &words)
+                try takeLetters(word, words: &words)
             }
         }
     }
@@ -55,15 +55,15 @@ package struct Arguments: Sendable {
     private static let separator = [dash, dash]
 
     /// Takes `--name`, `--name=VALUE`, or `--name` before its value.
-    private mutating func takeLong(_ word: [UInt8], _ words: inout ArraySlice<[UInt8]>) throws(UsageError) {
+    private mutating func takeLong(_ word: [UInt8], words: inout ArraySlice<[UInt8]>) throws(UsageError) {
         let parts = word.split(separator: Self.equals, maxSplits: 1, omittingEmptySubsequences: false)
         let spelling = String(decoding: parts[0], as: UTF8.self)
         let option = try Self.option(spelling, among: declared)
-        try take(option, spelling, attached: parts.count == 2 ? parts[1] : nil, &words)
+        try take(option, spelling: spelling, attached: parts.count == 2 ? parts[1] : nil, words: &words)
     }
 
     /// Takes `-n`, `-nv`, `-w5`, `-nw5`, or `-w` before its value.
-    private mutating func takeLetters(_ word: [UInt8], _ words: inout ArraySlice<[UInt8]>) throws(UsageError) {
+    private mutating func takeLetters(_ word: [UInt8], words: inout ArraySlice<[UInt8]>) throws(UsageError) {
         let text = String(decoding: word, as: UTF8.self)
         let name = text.dropFirst().prefix { $0 != "=" }
         // A long name with one dash would otherwise be read as letters and a value.
@@ -87,14 +87,14 @@ package struct Arguments: Sendable {
             let assigns = rest.first == Self.equals
             if option.value != nil || assigns {
                 let value = assigns ? rest.dropFirst() : rest
-                return try take(option, spelling, attached: rest.isEmpty ? nil : value, &words)
+                return try take(option, spelling: spelling, attached: rest.isEmpty ? nil : value, words: &words)
             }
             found.append((option.name, []))
         }
     }
 
     private mutating func take(
-        _ option: Option, _ spelling: String, attached: ArraySlice<UInt8>?, _ words: inout ArraySlice<[UInt8]>
+        _ option: Option, spelling: String, attached: ArraySlice<UInt8>?, words: inout ArraySlice<[UInt8]>
     ) throws(UsageError) {
         guard let kind = option.value else {
             guard attached == nil else { throw UsageError("--\(option.name) takes no value") }
@@ -166,7 +166,7 @@ extension Arguments {
             guard let variable = option.variable, let value = settings[variable] else { continue }
             variables[option.name] = variable
             var rest: ArraySlice<[UInt8]> = []
-            try take(option, variable, attached: value[...], &rest)
+            try take(option, spelling: variable, attached: value[...], words: &rest)
         }
     }
 

@@ -9,13 +9,13 @@ extension [[UInt8]] {
     package init(of commandLine: CommandLine.Type) {
         let kept = unsafe cprocess_words()
         guard unsafe kept.count > 0, let words = unsafe kept.words else {
-            self = unsafe Self.words(Int(commandLine.argc), commandLine.unsafeArgv)
+            self = unsafe Self.words(Int(commandLine.argc), words: commandLine.unsafeArgv)
             return
         }
-        self = unsafe Self.words(Int(kept.count), words)
+        self = unsafe Self.words(Int(kept.count), words: words)
     }
 
-    private static func words(_ count: Int, _ words: UnsafePointer<UnsafeMutablePointer<CChar>?>) -> [[UInt8]] {
+    private static func words(_ count: Int, words: UnsafePointer<UnsafeMutablePointer<CChar>?>) -> [[UInt8]] {
         (0..<count).map { index in
             guard let word = unsafe words[index] else { return [] }
             return unsafe [UInt8](UnsafeRawBufferPointer(start: word, count: strlen(word)))

@@ -30,7 +30,7 @@ package enum Console {
     }
 
     /// Colours a text for a terminal, unless NO_COLOR is set (https://no-color.org).
-    package static func styled(_ text: String, _ style: Style, on stream: Stream = .output) -> String {
+    package static func styled(_ text: String, style: Style, on stream: Stream = .output) -> String {
         let showsColours = stream == .output ? outputShowsColours : errorsShowColours
         return showsColours ? String(style.mark) + text + String(Style.end) : text
     }

@@ -8,30 +8,30 @@ package struct JSONObject {
 
     /// Creates an event for a log, with its time and name.
     package init(event: String) {
-        add("time", Timestamp.now)
-        add("event", event)
+        add("time", value: Timestamp.now)
+        add("event", value: event)
     }
 
     package var text: String { json.compact }
 
     private var json: JSON { .object(members) }
 
-    package mutating func add(_ name: String, _ value: String) { add(name, .string(value)) }
+    package mutating func add(_ name: String, value: String) { add(name, value: .string(value)) }
 
-    package mutating func add(_ name: String, _ value: Int) { add(name, JSON(value)) }
+    package mutating func add(_ name: String, value: Int) { add(name, value: JSON(value)) }
 
-    package mutating func add(_ name: String, _ value: Bool) { add(name, .bool(value)) }
+    package mutating func add(_ name: String, value: Bool) { add(name, value: .bool(value)) }
 
     /// Adds a number, rounded to thousandths.
-    package mutating func add(_ name: String, _ value: Double) {
-        add(name, .decimal((value * 1_000).rounded() / 1_000))
+    package mutating func add(_ name: String, value: Double) {
+        add(name, value: .decimal((value * 1_000).rounded() / 1_000))
     }
 
-    package mutating func add(_ name: String, _ value: JSONObject) { add(name, value.json) }
+    package mutating func add(_ name: String, value: JSONObject) { add(name, value: value.json) }
 
-    package mutating func add(_ name: String, _ values: [JSONObject]) { add(name, .array(values.map(\.json))) }
+    package mutating func add(_ name: String, values: [JSONObject]) { add(name, value: .array(values.map(\.json))) }
 
-    package mutating func add(_ name: String, _ values: [String]) { add(name, .array(values.map { .string($0) })) }
+    package mutating func add(_ name: String, values: [String]) { add(name, value: .array(values.map { .string($0) })) }
 
-    private mutating func add(_ name: String, _ value: JSON) { members.append(JSON.Member(name, value)) }
+    private mutating func add(_ name: String, value: JSON) { members.append(JSON.Member(name, value: value)) }
 }

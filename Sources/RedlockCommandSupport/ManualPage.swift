@@ -28,7 +28,7 @@ struct ManualPage {
     }
 
     /// A word in bold type, and its explanation below it with a margin.
-    mutating func entry(_ word: String, _ explanation: String) {
+    mutating func entry(_ word: String, explanation: String) {
         text += ".TP\n\\fB\(Self.escaped(word))\\fR\n" + Self.filled(explanation)
     }
 
@@ -40,7 +40,7 @@ struct ManualPage {
 
     /// Wraps lines of the source, because tools complain about long ones.
     private static func filled(_ words: String) -> String {
-        Page.wrapped(words, 72).map { line($0) + "\n" }.joined()
+        Page.wrapped(words, columns: 72).map { line($0) + "\n" }.joined()
     }
 
     private static func line(_ text: String) -> String {

@@ -40,23 +40,23 @@ package struct Option: Sendable {
     /// The environment variable that gives the value if the option is missing.
     var variable: String?
 
-    package init(_ name: String, short: Character? = nil, _ value: Value, _ help: String) {
-        self.init(name, short, value, help, replacement: nil)
+    package init(_ name: String, short: Character? = nil, value: Value, help: String) {
+        self.init(name, short: short, value: value, help: help, replacement: nil)
     }
 
     /// Creates a flag.
-    package init(_ name: String, short: Character? = nil, _ help: String) {
-        self.init(name, short, nil, help, replacement: nil)
+    package init(_ name: String, short: Character? = nil, help: String) {
+        self.init(name, short: short, value: nil, help: help, replacement: nil)
     }
 
     /// Declares an option that similar programs have and this one does not. Help and completion leave it out.
     ///
     /// - Parameter replacement: The end of the error message, from "write …" on.
-    package static func missing(_ name: String, short: Character? = nil, _ replacement: String) -> Option {
-        Option(name, short, nil, "", replacement: replacement)
+    package static func missing(_ name: String, short: Character? = nil, replacement: String) -> Option {
+        Option(name, short: short, value: nil, help: "", replacement: replacement)
     }
 
-    private init(_ name: String, _ short: Character?, _ value: Value?, _ help: String, replacement: String?) {
+    private init(_ name: String, short: Character?, value: Value?, help: String, replacement: String?) {
         self.name = name
         self.short = short
         self.value = value
@@ -64,7 +64,7 @@ package struct Option: Sendable {
         self.replacement = replacement
     }
 
-    package static let help = Option("help", short: "h", "print this text")
+    package static let help = Option("help", short: "h", help: "print this text")
 
     /// The same option, left out of the help.
     package var unlisted: Option {

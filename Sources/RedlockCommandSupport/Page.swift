@@ -9,13 +9,13 @@ package enum Page {
         let width = rows.map(\.left.count).filter { $0 <= widestEntry }.max() ?? 0
         let margin = String(repeating: " ", count: width + 4)
         return rows.map { left, right in
-            let lines = wrapped(right, columns - margin.count).joined(separator: "\n" + margin)
+            let lines = wrapped(right, columns: columns - margin.count).joined(separator: "\n" + margin)
             let space = String(repeating: " ", count: max(0, width - left.count) + 2)
             return "  " + left + (left.count > width ? "\n" + margin : space) + lines
         }.joined(separator: "\n")
     }
 
-    package static func wrapped(_ text: String, _ columns: Int = columns) -> [String] {
+    package static func wrapped(_ text: String, columns: Int = columns) -> [String] {
         var lines: [String] = []
         for word in text.split(separator: " ") {
             if let last = lines.last, last.count + 1 + word.count <= columns {

@@ -3,7 +3,7 @@ extension Program {
     var manualSubcommand: Subcommand {
         Subcommand(
             "manual", operands: "[SUBCOMMAND]", summary: "prints the source of a page for man(1)",
-            options: [.init("list", "print the names of all pages instead")],
+            options: [.init("list", help: "print the names of all pages instead")],
             notes: "To read a page: \(name) manual run | man -l -",
             run: { arguments in
                 let subject = try arguments.words(atMost: 1).first
@@ -20,17 +20,17 @@ extension Program {
 
     private func pageName(_ subcommand: Subcommand) -> String { "\(name)-\(subcommand.name)" }
 
-    private func page(_ name: String, _ summary: String) -> ManualPage {
+    private func page(_ name: String, summary: String) -> ManualPage {
         ManualPage(name, summary: summary, source: "\(self.name) \(version)", date: versionDate)
     }
 
     /// The page of the program itself. It refers to the pages of the subcommands.
     private var manual: String {
-        var page = page(name, summary)
+        var page = page(name, summary: summary)
         page.section("SYNOPSIS")
         page.paragraph("\(name) SUBCOMMAND [options] [...]")
         page.section("SUBCOMMANDS")
-        for subcommand in all { page.entry("\(pageName(subcommand))(1)", subcommand.summary) }
+        for subcommand in all { page.entry("\(pageName(subcommand))(1)", explanation: subcommand.summary) }
         if !notes.isEmpty {
             page.section("NOTES")
             page.verbatim(notes)
@@ -40,13 +40,13 @@ extension Program {
 
     /// The page of a subcommand: all its options, also those that its help leaves out for lack of room.
     private func manual(of subcommand: Subcommand) -> String {
-        var page = page(pageName(subcommand), subcommand.summary)
+        var page = page(pageName(subcommand), summary: subcommand.summary)
         page.section("SYNOPSIS")
         page.paragraph(subcommand.usage(of: name))
         page.section("DESCRIPTION")
         page.paragraph(subcommand.sentence)
         page.section("OPTIONS")
-        for option in subcommand.options { page.entry(option.label, option.explanation) }
+        for option in subcommand.options { page.entry(option.label, explanation: option.explanation) }
         if !subcommand.notes.isEmpty {
             page.section("NOTES")
             page.verbatim(subcommand.notes)

@@ -16,7 +16,7 @@ package struct Program: Sendable {
     package let notes: String
 
     package init(
-        _ name: String, summary: String, version: String, notes: String = "", _ subcommands: [Subcommand],
+        _ name: String, summary: String, version: String, notes: String = "", subcommands: [Subcommand],
         forMaintainers: [Subcommand] = []
     ) {
         self.name = name
@@ -50,7 +50,7 @@ package struct Program: Sendable {
             try arguments.checkOutputs()
             return try await subcommand.run(arguments)
         } catch let error as UsageError {
-            complain(error, about: found, words)
+            complain(error, about: found, words: words)
             return Self.usageCode
         }
     }
@@ -142,25 +142,25 @@ package struct Program: Sendable {
 
 extension Program {
     /// Prints what is wrong and what to do next. If the flag `--json` was given, it prints JSON.
-    private func complain(_ error: UsageError, about subcommand: Subcommand?, _ words: [[UInt8]]) {
+    private func complain(_ error: UsageError, about subcommand: Subcommand?, words: [[UInt8]]) {
         let place = ([name] + (subcommand.map { [$0.name] } ?? [])).joined(separator: " ")
         // If the subcommand was help, point to the overview of all subcommands.
         let subject = subcommand.map { $0.name == "help" ? "" : " " + $0.name } ?? ""
         let help = "`\(name) help\(subject)` has the details"
-        guard let subcommand, Self.wantsJSON(subcommand, words) else {
-            let label = Console.styled("\(place):", .bad, on: .errors)
+        guard let subcommand, Self.wantsJSON(subcommand, words: words) else {
+            let label = Console.styled("\(place):", style: .bad, on: .errors)
             return Console.complain("\(label) \(error)\n\(help)")
         }
         var object = JSONObject(event: "failed")
-        object.add("code", "invalidArgument")
-        object.add("message", "\(error)")
-        object.add("hint", help)
+        object.add("code", value: "invalidArgument")
+        object.add("message", value: "\(error)")
+        object.add("hint", value: help)
         Console.complain(object.text)
     }
 
     /// Whether a flag `--json` was given. The words may be wrong in any way, so each word before a `--` is checked by
     /// itself.
-    private static func wantsJSON(_ subcommand: Subcommand, _ words: [[UInt8]]) -> Bool {
+    private static func wantsJSON(_ subcommand: Subcommand, words: [[UInt8]]) -> Bool {
         words.map { String(decoding: $0, as: UTF8.self) }.prefix { $0 != "--" }.contains { word in
             guard let option = try? Arguments.option(word, among: subcommand.options) else { return false }
             return option.name == "json" && option.value == nil

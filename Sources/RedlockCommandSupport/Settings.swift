@@ -25,14 +25,14 @@ struct Settings {
             throw UsageError("\(name) must be a file of at most \(Self.limitBytes) bytes")
         }
         for (index, line) in bytes[..<count].split(separator: 0x0a, omittingEmptySubsequences: false).enumerated() {
-            try add(line.drop { $0 <= 0x20 }, "line \(index + 1) of \(name)")
+            try add(line.drop { $0 <= 0x20 }, position: "line \(index + 1) of \(name)")
         }
         if status.st_mode & S_IROTH != 0, file.values.contains(where: { $0.contains(UInt8(ascii: "@")) }) {
             Console.complain("redlock: every user can read the credentials in \(name); use chmod 600")
         }
     }
 
-    private mutating func add(_ line: ArraySlice<UInt8>, _ position: String) throws(UsageError) {
+    private mutating func add(_ line: ArraySlice<UInt8>, position: String) throws(UsageError) {
         guard let first = line.first, first != UInt8(ascii: "#") else { return }
         let parts = line.split(separator: UInt8(ascii: "="), maxSplits: 1, omittingEmptySubsequences: false)
         // The message does not repeat the line, because it may contain a password.

@@ -9,13 +9,13 @@ package struct AdminRequest: Sendable {
     package static func send(_ commands: [Command]) -> AdminRequest { AdminRequest(commands: commands) }
 
     /// Asks ``Question/key`` about each key.
-    package static func look(_ keys: [[UInt8]]) -> AdminRequest { .send(keys.map { Command(asking: .key, key: $0) }) }
+    package static func read(_ keys: [[UInt8]]) -> AdminRequest { .send(keys.map { Command(asking: .key, key: $0) }) }
 
     /// A write that changes nothing, because no node has this record. It fails where writes are refused.
     package static let trialWrite = AdminRequest.send([Command(record: "trial", insteadOf: "trial")])
 
     /// Deletes the key where it holds this owner ID.
-    package static func release(key: [UInt8], _ ownerID: OwnerID) -> AdminRequest {
+    package static func release(key: [UInt8], ownerID: OwnerID) -> AdminRequest {
         var command = Command(.verb(.release()), key: key, ownerID: ownerID)
         command.isForeign = true
         return .send([command])
@@ -40,7 +40,7 @@ package struct AdminRequest: Sendable {
 struct AdminRequests: Sendable {
     private var open: [(id: AdminRequestID, endsAtQuorum: Bool, nodes: [AdminRequest.Answers])] = []
 
-    mutating func begin(_ adminRequest: AdminRequest, _ id: AdminRequestID, effects: inout Effects) {
+    mutating func begin(_ adminRequest: AdminRequest, id: AdminRequestID, effects: inout Effects) {
         precondition(!open.contains { $0.id == id }, "an admin request has a name of its own")
         precondition(!adminRequest.commands.isEmpty, "an admin request without a question has no end")
         let unanswered = AdminRequest.Answers(at: effects.now, missing: adminRequest.commands.count)
@@ -48,16 +48,18 @@ struct AdminRequests: Sendable {
         var failures: [NodeFailure] = []
         for command in adminRequest.commands {
             let sent = effects.nodes.broadcast(
-                command, to: adminRequest.nodes ?? effects.nodes.all, purpose: .adminRequest(id), &effects.batch)
+                command, to: adminRequest.nodes ?? effects.nodes.all, purpose: .adminRequest(id), into: &effects.batch)
             failures += effects.nodes.all.subtracting(sent.asked).map { node in
                 sent.failed.first { $0.node == node } ?? (node, .unreachable("not connected"))
             }
         }
-        for (node, failure) in failures { record(.failed(failure), answer: nil, from: node, id, &effects.batch) }
+        for (node, failure) in failures {
+            record(.failed(failure), answer: nil, from: node, id: id, into: &effects.batch)
+        }
     }
 
     /// Counts an answer, or the failed vote in its place, and answers the caller after the last one.
-    mutating func record(_ vote: Vote, answer: Answer?, from node: Int, _ id: AdminRequestID, _ batch: inout Batch) {
+    mutating func record(_ vote: Vote, answer: Answer?, from node: Int, id: AdminRequestID, into batch: inout Batch) {
         guard let index = open.firstIndex(where: { $0.id == id }), open[index].nodes[node].missing > 0 else { return }
         open[index].nodes[node].missing -= 1
         open[index].nodes[node].at = batch.now

@@ -19,7 +19,7 @@ struct Batch: ~Copyable {
         if reports { directives.append(.report(report())) }
     }
 
-    mutating func endPart(of broadcast: BroadcastID?, _ node: Int) {
+    mutating func endPart(of broadcast: BroadcastID?, on node: Int) {
         if let broadcast { finishedParts.append(BroadcastPart(broadcast: broadcast, node: node)) }
     }
 

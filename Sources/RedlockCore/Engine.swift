@@ -43,7 +43,9 @@ package struct Engine: Sendable {
         mutating get {
             guard shutdown != .done else { return .distantFuture }
             var next = min(requests.deadline, nodes.subscriptionsDeadline)
-            for node in nodes.all { next = min(next, nodes.deadline(of: node, isHolding: requests.isHolding, policy)) }
+            for node in nodes.all {
+                next = min(next, nodes.deadline(of: node, isHolding: requests.isHolding, policy: policy))
+            }
             pauses.expectCall(at: next)
             return next
         }
@@ -51,8 +53,8 @@ package struct Engine: Sendable {
 
     /// Notes that the shell has only now written the commands of the batches since this instant. Their node timeout counts
     /// from now, because a process that is late is not a node that is slow. Validity does not change.
-    package mutating func wroteLate(batchesSince start: Instant, at now: Instant) {
-        nodes.wroteLate(since: start, at: now, policy)
+    package mutating func recordLateWrite(batchesSince start: Instant, at now: Instant) {
+        nodes.recordLateWrite(since: start, at: now, policy: policy)
     }
 
     /// Handles a batch: inputs that came together, in order. The effect is the same as one by one. It takes the inputs
@@ -104,9 +106,10 @@ extension Engine {
     private mutating func handle(_ input: Input, effects: inout Effects) {
         guard shutdown != .done else { return answerUnserved(input, effects: &effects) }
         switch input {
-        case .start: for node in effects.nodes.all { effects.nodes.connect(node, &effects.batch) }
-        case .acquire(let lock, let request): requests.acquire(lock, request, effects: &effects)
-        case .adopt(let lock, let request, let adoption): requests.adopt(lock, request, adoption, effects: &effects)
+        case .start: for node in effects.nodes.all { effects.nodes.connect(node, into: &effects.batch) }
+        case .acquire(let lock, let request): requests.acquire(lock, request: request, effects: &effects)
+        case .adopt(let lock, let request, let adoption):
+            requests.adopt(lock, request: request, adoption: adoption, effects: &effects)
         case .extend(let lock, let caller, let ttl):
             if !requests.change(lock, { $0.extend(for: caller, ttl: ttl, effects: &effects) }) {
                 answerUnserved(input, effects: &effects)
@@ -117,19 +120,23 @@ extension Engine {
         case .beginWork(let lock): requests.change(lock) { $0.minimumHold.beginWork() }
         case .release(let lock): requests.release(lock, effects: &effects)
         case .cancel(let lock): requests.cancel(lock, effects: &effects)
-        case .adminRequest(let id, let request): adminRequests.begin(request, id, effects: &effects)
+        case .adminRequest(let id, let request): adminRequests.begin(request, id: id, effects: &effects)
         case .connected(let node, let connection, let handshake):
-            effects.nodes.connected(node, connection, handshake, isWanted: { requests.locks.wants($0) }, &effects.batch)
-        case .complained(let node, let connection, let text): effects.nodes.complained(node, connection, text)
+            effects.nodes.handleHandshake(
+                node, on: connection, handshake: handshake, isWanted: { requests.locks.wants($0) }, into: &effects.batch
+            )
+        case .complained(let node, let connection, let text):
+            effects.nodes.recordHandshakeError(node, on: connection, text: text)
         case .disconnected(let node, let connection, let reason, let kind):
-            effects.nodes.disconnected(node, connection, reason, kind, &effects.batch)
+            effects.nodes.handleDisconnect(node, on: connection, reason: reason, kind: kind, into: &effects.batch)
         case .answers(let node, let connection, let answers):
             for answer in answers where shutdown != .done {
-                route(answer, of: node, connection, effects: &effects)
+                route(answer, of: node, connection: connection, effects: &effects)
                 finishInput(effects: &effects)
             }
             return
-        case .pushed(let node, let connection, let push): effects.nodes.pushed(node, connection, push, &effects.batch)
+        case .pushed(let node, let connection, let push):
+            effects.nodes.handlePush(node, on: connection, push: push, into: &effects.batch)
         case .timer(let heardUntil): handleTimer(heardUntil: heardUntil, effects: &effects)
         case .shutdown: beginShutdown(effects: &effects)
         case .votesEnded: endShutdown(effects: &effects)
@@ -137,13 +144,13 @@ extension Engine {
         finishInput(effects: &effects)
     }
 
-    private mutating func route(_ answer: Answer, of node: Int, _ connection: ConnectionID, effects: inout Effects) {
+    private mutating func route(_ answer: Answer, of node: Int, connection: ConnectionID, effects: inout Effects) {
         guard
             let (sent, vote) = effects.nodes.match(
-                answer, of: node, connection, isWanted: { requests.locks.wants($0) }, &effects.batch)
+                answer, of: node, on: connection, isWanted: { requests.locks.wants($0) }, into: &effects.batch)
         else { return }
         if case .adminRequest(let id) = sent.purpose {
-            return adminRequests.record(vote, answer: answer, from: node, id, &effects.batch)
+            return adminRequests.record(vote, answer: answer, from: node, id: id, into: &effects.batch)
         }
         requests.record(vote, reply: (sent.command.verb, answer), from: node, for: sent.purpose, effects: &effects)
     }
@@ -151,7 +158,7 @@ extension Engine {
     private mutating func routeNews(effects: inout Effects) {
         while let (node, news) = effects.nodes.nextNews(&effects.batch) {
             if case .failed(.adminRequest(let id), let failure) = news {
-                adminRequests.record(.failed(failure), answer: nil, from: node, id, &effects.batch)
+                adminRequests.record(.failed(failure), answer: nil, from: node, id: id, into: &effects.batch)
             } else {
                 requests.receive(news, of: node, effects: &effects)
             }
@@ -167,13 +174,13 @@ extension Engine {
 
     private mutating func handleTimer(heardUntil: Instant, effects: inout Effects) {
         for node in effects.nodes.all {
-            var timer = effects.nodes.timer(of: node, heardUntil: heardUntil)
-            while effects.nodes.step(&timer, isHolding: requests.isHolding, &effects.batch) {
+            var timer = effects.nodes.beginTimer(of: node, heardUntil: heardUntil)
+            while effects.nodes.handleNextDue(&timer, isHolding: requests.isHolding, into: &effects.batch) {
                 routeNews(effects: &effects)
             }
             requests.applyChanges(effects: &effects)
         }
-        effects.nodes.subscriptionsTimer(&effects.batch)
+        effects.nodes.handleSubscriptionsTimer(&effects.batch)
         routeNews(effects: &effects)
         requests.handleTimer(effects: &effects)
     }
@@ -208,7 +215,7 @@ extension Engine {
     private mutating func endShutdown(effects: inout Effects) {
         // A release that has timed out meanwhile may have to be awaited for longer.
         guard isDrained(effects.nodes) else { return shutdown = .draining }
-        for node in effects.nodes.all { effects.nodes.close(node, &effects.batch) }
+        for node in effects.nodes.all { effects.nodes.close(node, into: &effects.batch) }
         routeNews(effects: &effects)
         shutdown = .done
         _ = effects.batch.flushParts()
@@ -252,7 +259,7 @@ extension Engine {
 
     /// Why a node grants no new lock; nil if it does.
     package func quarantine(of node: Int, for workload: Workload = .request, at now: Instant) -> Quarantine? {
-        nodes.quarantine(of: node, for: workload, at: now, policy)
+        nodes.quarantine(of: node, for: workload, at: now, policy: policy)
     }
 
     /// - Parameter refusing: The nodes that have refused an ``AdminRequest/trialWrite``.
@@ -261,7 +268,7 @@ extension Engine {
         let soon = policy.parameters.quarantines ? now + policy.times.reaction : now
         let granting = nodes.granting(.request, by: soon, at: Context(now: now, policy: policy))
         let voting = granting.filter(nodes.isResponsive).subtracting(refusing)
-        let quorum = nodes.grantQuorum(at: soon, policy)
+        let quorum = nodes.grantQuorum(at: soon, policy: policy)
         return Health(
             voting: voting, hasQuorum: quorum.isMet(by: voting),
             spare: policy.quorum.spare(among: voting.subtracting(quorum.recovering)),
@@ -275,7 +282,7 @@ extension Engine {
         var parts: [String] = []
         if requests.deadline <= now { parts.append("a lock") }
         if nodes.subscriptionsDeadline <= now { parts.append("a subscription") }
-        for node in nodes.all where nodes.deadline(of: node, isHolding: requests.isHolding, policy) <= now {
+        for node in nodes.all where nodes.deadline(of: node, isHolding: requests.isHolding, policy: policy) <= now {
             parts.append("node \(node)")
         }
         return parts

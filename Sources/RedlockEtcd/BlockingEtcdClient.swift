@@ -43,8 +43,8 @@ final class BlockingEtcdClient: @unchecked Sendable {
         }.date
     }
 
-    func ask(_ path: String, _ request: JSON) throws(EtcdFailure) -> (value: JSON, date: Int64?) {
-        try answer { self.session?.ask(path, request, self.finish) }
+    func ask(_ path: String, request: JSON) throws(EtcdFailure) -> (value: JSON, date: Int64?) {
+        try answer { self.session?.ask(path, request: request, self.finish) }
     }
 
     private func finish(_ answer: EtcdSession.Answer) { answers.update { $0.append(answer) } }

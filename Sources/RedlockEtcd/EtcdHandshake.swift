@@ -20,12 +20,12 @@ extension NodeFacts {
 extension EtcdSession {
     /// Asks what only the doctor wants to know. It leaves out what etcd does not show to this user.
     func askForRemarks(revision: Int64, _ done: @escaping ([NodeFacts.Remark]) -> Void) {
-        ask("/v3/maintenance/status", .object([])) { [self] answer in
+        ask("/v3/maintenance/status", request: .object([])) { [self] answer in
             let status = (try? answer.get().value) ?? .null
             guard revision > EtcdCluster.revisionsBeforeCompaction else {
                 return done(EtcdCluster.remarks(status: status, hasAllHistory: false))
             }
-            ask("/v3/kv/range", EtcdRequest.firstRevision(of: EtcdKeys.record)) { answer in
+            ask("/v3/kv/range", request: EtcdRequest.firstRevision(of: EtcdKeys.record)) { answer in
                 done(EtcdCluster.remarks(status: status, hasAllHistory: (try? answer.get()) != nil))
             }
         }

@@ -61,7 +61,7 @@ final class EtcdLink {
         for request in queue.nextRequests(at: time.nanoseconds) {
             switch request {
             case .transaction(let requests): transact(requests)
-            case .grant(let id, let seconds): grant(id, seconds)
+            case .grant(let id, let seconds): grant(id, seconds: seconds)
             case .timeToLive(let lease): askTime(of: lease)
             }
         }
@@ -100,7 +100,7 @@ extension EtcdLink {
     }
 
     private func watch(_ facts: NodeFacts, revision: Int64, voteTime: Nanoseconds?) {
-        session?.follow("/v3/watch", EtcdRequest.watch(EtcdKeys.record, onlyDeletions: true)) { [self] part in
+        session?.follow("/v3/watch", request: EtcdRequest.watch(EtcdKeys.record, onlyDeletions: true)) { [self] part in
             guard phase == .connecting, part["created"] == .bool(true), part["canceled"] == nil else {
                 return end(EtcdFailure(text: "its record was deleted, or the watch of it ended", kind: .unreachable))
             }
@@ -118,10 +118,10 @@ extension EtcdLink {
 extension EtcdLink {
     /// - Parameter failed: Takes an error that does not end the link.
     private func ask(
-        _ path: String, _ request: JSON, answered: @escaping (JSON, _ date: Int64?) -> Void,
+        _ path: String, request: JSON, answered: @escaping (JSON, _ date: Int64?) -> Void,
         failed: @escaping (NodeError.Kind, EtcdFailure) -> Void
     ) {
-        session?.ask(path, request) { [self] answer in
+        session?.ask(path, request: request) { [self] answer in
             switch answer {
             case .success(let (value, date)): answered(value, date)
             case .failure(let failure):
@@ -134,8 +134,8 @@ extension EtcdLink {
     }
 
     private func transact(_ requests: [JSON]) {
-        let request = EtcdRequest.transaction(requests.map(EtcdRequest.nested))
-        ask("/v3/kv/txn", request) { [self] value, date in
+        let request = EtcdRequest.transaction(success: requests.map(EtcdRequest.nested))
+        ask("/v3/kv/txn", request: request) { [self] value, date in
             guard value.succeeded, value["header"]?.identifier("cluster_id") == cluster,
                 let revision = value["header"]?.integer("revision")
             else { return end(EtcdFailure(text: "another cluster answers", kind: .unreachable)) }
@@ -148,13 +148,15 @@ extension EtcdLink {
             }
             queue.endTransaction(results, revision: revision, date: date ?? 0, at: time.nanoseconds)
         } failed: { [self] kind, failure in
-            queue.failTransaction(kind, failure.text, isLeaseMissing: failure.isLeaseMissing, at: time.nanoseconds)
+            queue.failTransaction(
+                kind, reason: failure.text, isLeaseMissing: failure.isLeaseMissing, at: time.nanoseconds)
         }
     }
 
-    private func grant(_ id: Int64, _ seconds: Int64) {
+    private func grant(_ id: Int64, seconds: Int64) {
         let ttl = seconds + EtcdLease.sharing
-        ask("/v3/lease/grant", .record(["ID": .string(String(id)), "TTL": .string(String(ttl))])) { [self] value, _ in
+        ask("/v3/lease/grant", request: .record(["ID": .string(String(id)), "TTL": .string(String(ttl))])) {
+            [self] value, _ in
             guard value.integer("ID") == id, let granted = value.integer("TTL"), granted >= ttl else {
                 return end(EtcdFailure(text: "it grants no lease of \(ttl) s"))
             }
@@ -164,7 +166,7 @@ extension EtcdLink {
                 queue.endGrant(seconds)
             }
         } failed: { [self] kind, failure in
-            queue.failGrant(seconds, kind, failure.text)
+            queue.failGrant(seconds, kind: kind, reason: failure.text)
         }
     }
 
@@ -173,30 +175,33 @@ extension EtcdLink {
     /// Any user may revoke a lease without keys, and create its ID again with another TTL. The rule: *a lock gets a lease only after etcd has
     /// confirmed its TTL with a key of ours attached.* To ask afterwards would be too late for a renewal, which gives up the earlier lease.
     private func anchor(lease id: Int64, seconds: Int64, grantedTTL: Int64) {
-        ask("/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.put(EtcdKeys.anchor(of: id), [], lease: id)])) {
+        ask(
+            "/v3/kv/txn",
+            request: EtcdRequest.transaction(success: [EtcdRequest.put(EtcdKeys.anchor(of: id), value: [], lease: id)])
+        ) {
             [self] _, _ in
             confirm(lease: id, seconds: seconds, grantedTTL: grantedTTL)
         } failed: { [self] kind, failure in
-            queue.failGrant(seconds, kind, failure.text)
+            queue.failGrant(seconds, kind: kind, reason: failure.text)
         }
     }
 
     private func confirm(lease id: Int64, seconds: Int64, grantedTTL: Int64) {
-        ask("/v3/lease/timetolive", .record(["ID": .string(String(id)), "keys": true])) { [self] value, _ in
+        ask("/v3/lease/timetolive", request: .record(["ID": .string(String(id)), "keys": true])) { [self] value, _ in
             let isAnchored = value.elements(of: "keys").contains(.string(Base64.encode(EtcdKeys.anchor(of: id))))
             guard isAnchored, value.integer("grantedTTL") == grantedTTL else {
                 return queue.failGrant(
-                    seconds, .other, "another user of etcd has revoked or replaced this client's lease")
+                    seconds, kind: .other, reason: "another user of etcd has revoked or replaced this client's lease")
             }
             queue.endGrant(seconds)
         } failed: { [self] kind, failure in
-            queue.failGrant(seconds, kind, failure.text)
+            queue.failGrant(seconds, kind: kind, reason: failure.text)
         }
     }
 
     /// Asks how much longer another client has its lock. Only waiting clients and looks want to know.
     private func askTime(of lease: Int64) {
-        ask("/v3/lease/timetolive", .record(["ID": .string(String(lease))])) { [self] value, _ in
+        ask("/v3/lease/timetolive", request: .record(["ID": .string(String(lease))])) { [self] value, _ in
             queue.endQuestion(about: lease, seconds: value.integer("TTL") ?? 0)
         } failed: { [self] _, failure in
             end(failure)

@@ -104,7 +104,7 @@ package final class EtcdLinks: NodeLinks {
 
     package func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
         isUnflushed = true
-        nodes[node].listener?.take(isWanted, key)
+        nodes[node].listener?.take(isWanted, key: key)
     }
 
     package func flush() {

@@ -34,7 +34,7 @@ final class EtcdListener {
 
     private func watch() {
         let request = EtcdRequest.watch(EtcdKeys.locks, to: EtcdKeys.end(of: EtcdKeys.locks), onlyDeletions: true)
-        session.follow("/v3/watch", request) { [self] part in
+        session.follow("/v3/watch", request: request) { [self] part in
             guard part["canceled"] == nil else {
                 return end(EtcdFailure(text: "etcd ended the watch of the locks", kind: .unreachable))
             }
@@ -57,7 +57,7 @@ final class EtcdListener {
     }
 
     /// The watch is there already, so a subscription only says what this client wants to hear.
-    func take(_ isWanted: Bool, _ key: [UInt8]) {
+    func take(_ isWanted: Bool, key: [UInt8]) {
         guard isOpen else { return }
         if isWanted { keys.insert(key) } else { keys.remove(key) }
         answers.append(isWanted ? .subscribed : .unsubscribed)

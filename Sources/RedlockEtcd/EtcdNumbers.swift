@@ -36,26 +36,27 @@ package enum EtcdNumbers {
             let horizon = min(cutoff, now * 1_000_000 - age.count / 1_000)
             let bound = EtcdScript.text(of: horizon)
             let read = try client.ask(
-                "/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.lowWaterMark)]))
+                "/v3/kv/txn", request: EtcdRequest.transaction(success: [EtcdRequest.range(EtcdKeys.lowWaterMark)]))
             let text = read.value.responses.first?.pair?.value ?? EtcdScript.text(of: 0)
             guard let lowWaterMark = EtcdScript.number(of: text), lowWaterMark <= LowWaterMark.highest else {
                 throw EtcdFailure(text: LowWaterMark.refusal)
             }
             if !isDry {
-                let isHigher = EtcdRequest.value(of: EtcdKeys.lowWaterMark, is: .greater, bound)
+                let isHigher = EtcdRequest.value(of: EtcdKeys.lowWaterMark, is: .greater, value: bound)
                 let raise = EtcdRequest.transaction(
-                    if: [isHigher], [], else: [EtcdRequest.put(EtcdKeys.lowWaterMark, bound)])
-                _ = try client.ask("/v3/kv/txn", raise)
+                    if: [isHigher], success: [], else: [EtcdRequest.put(EtcdKeys.lowWaterMark, value: bound)])
+                _ = try client.ask("/v3/kv/txn", request: raise)
             }
             report.lowWaterMark = max(lowWaterMark, horizon)
             var start = EtcdKeys.number(prefix)
             let end = EtcdKeys.end(of: start)
             while true {
-                let answer = try client.ask("/v3/kv/range", EtcdRequest.range(start, to: end, limit: page)).value
+                let answer = try client.ask("/v3/kv/range", request: EtcdRequest.range(start, to: end, limit: page))
+                    .value
                 let pairs = answer.elements(of: "kvs").compactMap { EtcdPair($0) }
                 report.numbers += pairs.count
                 let old = pairs.filter { !bound.lexicographicallyPrecedes($0.value) }
-                report.deleted += isDry ? old.count : try delete(old, client)
+                report.deleted += isDry ? old.count : try delete(old, client: client)
                 progress(report)
                 guard let last = pairs.last, pairs.count == page else { return report }
                 start = last.key + [0]
@@ -67,15 +68,16 @@ package enum EtcdNumbers {
     }
 
     /// Deletes the numbers that have not changed. Returns how many.
-    private static func delete(_ pairs: [EtcdPair], _ client: BlockingEtcdClient) throws(EtcdFailure) -> Int {
+    private static func delete(_ pairs: [EtcdPair], client: BlockingEtcdClient) throws(EtcdFailure) -> Int {
         guard !pairs.isEmpty else { return 0 }
         let deletions = pairs.map { pair in
             EtcdRequest.nested(
                 EtcdRequest.transaction(
-                    if: [EtcdRequest.revision(of: pair.key, is: .equal, pair.revision)], [EtcdRequest.delete(pair.key)])
+                    if: [EtcdRequest.revision(of: pair.key, is: .equal, revision: pair.revision)],
+                    success: [EtcdRequest.delete(pair.key)])
             )
         }
-        let answer = try client.ask("/v3/kv/txn", EtcdRequest.transaction(deletions)).value
+        let answer = try client.ask("/v3/kv/txn", request: EtcdRequest.transaction(success: deletions)).value
         return answer.responses.count(where: \.transaction.succeeded)
     }
 }

@@ -78,7 +78,7 @@ struct EtcdQueue {
         if script.isAcquire { unsentAcquires[command.ownerID] = answered + entries.count }
         // Otherwise many requests for one resource that are cancelled at once would each take two transactions.
         if case .release(.nothing) = command.verb, let acquire {
-            fail(acquire - answered, "not sent, because the lock is released already")
+            fail(acquire - answered, reason: "not sent, because the lock is released already")
             entry.state = .answered(.missing)
         }
     }
@@ -91,7 +91,7 @@ struct EtcdQueue {
         return answers
     }
 
-    private mutating func fail(_ index: Int, _ reason: String, _ kind: NodeError.Kind = .other) {
+    private mutating func fail(_ index: Int, reason: String, kind: NodeError.Kind = .other) {
         setState(.answered(.failed(kind, reason)), of: index)
     }
 
@@ -133,9 +133,9 @@ extension EtcdQueue {
             if case .asking(let lease, let answer) = entries[index].state {
                 entries[index].state = .answered(answer(EtcdLease.seconds(of: lease)))
             } else if entries[index].tries == 0 {
-                fail(index, "not sent: too many different ttls at once")
+                fail(index, reason: "not sent: too many different ttls at once")
             } else {
-                fail(index, "it needs another request, and the node timeout leaves no time for that")
+                fail(index, reason: "it needs another request, and the node timeout leaves no time for that")
             }
         }
     }
@@ -208,11 +208,11 @@ extension EtcdQueue {
     }
 
     /// Ends a transaction that has done nothing.
-    mutating func failTransaction(_ kind: NodeError.Kind, _ reason: String, isLeaseMissing: Bool, at now: Int64) {
+    mutating func failTransaction(_ kind: NodeError.Kind, reason: String, isLeaseMissing: Bool, at now: Int64) {
         // Somebody has revoked a lease, and the answer does not say which.
         if isLeaseMissing { leases.forget(endingBy: .max) }
         for index in takeTransaction(at: now) {
-            if isLeaseMissing { sendAgain(index, or: reason, at: now) } else { fail(index, reason, kind) }
+            if isLeaseMissing { sendAgain(index, or: reason, at: now) } else { fail(index, reason: reason, kind: kind) }
         }
     }
 
@@ -230,15 +230,15 @@ extension EtcdQueue {
         (entries[index].state, entries[index].readyAt) = (.unsent, now)
         // A release that needs no lease is sent, however late.
         entries[index].isDelayed = entries[index].script.seconds != nil
-        if entries[index].tries == Self.tries { fail(index, reason) }
+        if entries[index].tries == Self.tries { fail(index, reason: reason) }
     }
 
     mutating func endGrant(_ seconds: Int64) { leases.endGrant(seconds, isGranted: true) }
 
-    mutating func failGrant(_ seconds: Int64, _ kind: NodeError.Kind, _ reason: String) {
+    mutating func failGrant(_ seconds: Int64, kind: NodeError.Kind, reason: String) {
         leases.endGrant(seconds, isGranted: false)
         for (index, entry) in entries.enumerated() where entry.isUnsent && entry.script.seconds == seconds {
-            if context(of: entry) == nil { fail(index, reason, kind) }
+            if context(of: entry) == nil { fail(index, reason: reason, kind: kind) }
         }
     }
 

@@ -2,7 +2,7 @@ internal import RedlockJSON
 
 /// Parts of a transaction, as the JSON gateway of etcd takes them.
 enum EtcdRequest {
-    static func transaction(if conditions: [JSON] = [], _ success: [JSON], else failure: [JSON] = []) -> JSON {
+    static func transaction(if conditions: [JSON] = [], success: [JSON], else failure: [JSON] = []) -> JSON {
         .record(["compare": .array(conditions), "success": .array(success), "failure": .array(failure)])
     }
 
@@ -16,35 +16,35 @@ enum EtcdRequest {
     }
 
     /// Compares a value as text. False if the key is missing.
-    static func value(of key: [UInt8], is comparison: Comparison, _ value: [UInt8]) -> JSON {
-        compare(key, comparison, "VALUE", "value", encoded(value))
+    static func value(of key: [UInt8], is comparison: Comparison, value: [UInt8]) -> JSON {
+        compare(key, comparison: comparison, target: "VALUE", member: "value", value: encoded(value))
     }
 
     /// Compares the ID of the key's lease, which is zero if the key has none.
-    static func lease(of key: [UInt8], is comparison: Comparison, _ lease: Int64) -> JSON {
-        compare(key, comparison, "LEASE", "lease", .string(String(lease)))
+    static func lease(of key: [UInt8], is comparison: Comparison, lease: Int64) -> JSON {
+        compare(key, comparison: comparison, target: "LEASE", member: "lease", value: .string(String(lease)))
     }
 
     /// Compares the revision at which the key was last changed, which is zero if the key is missing.
-    static func revision(of key: [UInt8], is comparison: Comparison, _ revision: Int64) -> JSON {
-        compare(key, comparison, "MOD", "mod_revision", .string(String(revision)))
+    static func revision(of key: [UInt8], is comparison: Comparison, revision: Int64) -> JSON {
+        compare(key, comparison: comparison, target: "MOD", member: "mod_revision", value: .string(String(revision)))
     }
 
-    static func isMissing(_ key: [UInt8]) -> JSON { revision(of: key, is: .equal, 0) }
+    static func isMissing(_ key: [UInt8]) -> JSON { revision(of: key, is: .equal, revision: 0) }
 
     private static func compare(
-        _ key: [UInt8], _ comparison: Comparison, _ target: String, _ member: String, _ value: JSON
+        _ key: [UInt8], comparison: Comparison, target: String, member: String, value: JSON
     ) -> JSON {
         .object([
-            JSON.Member("key", encoded(key)), JSON.Member("target", .string(target)),
-            JSON.Member("result", .string(comparison.rawValue)), JSON.Member(member, value),
+            JSON.Member("key", value: encoded(key)), JSON.Member("target", value: .string(target)),
+            JSON.Member("result", value: .string(comparison.rawValue)), JSON.Member(member, value: value),
         ])
     }
 
     /// - Parameters:
     ///   - value: Nil to keep the present one. Then the key must exist.
     ///   - lease: Zero for a key that does not expire.
-    static func put(_ key: [UInt8], _ value: [UInt8]?, lease: Int64 = 0) -> JSON {
+    static func put(_ key: [UInt8], value: [UInt8]?, lease: Int64 = 0) -> JSON {
         .record([
             "request_put": .record([
                 "key": encoded(key), "value": value.map(encoded), "lease": .string(String(lease)),

@@ -19,7 +19,9 @@ package enum EtcdScan {
                 var start = folder + prefix
                 let end = EtcdKeys.end(of: start)
                 while true {
-                    let page = try client.ask("/v3/kv/range", EtcdRequest.range(start, to: end, limit: pageKeys)).value
+                    let page = try client.ask(
+                        "/v3/kv/range", request: EtcdRequest.range(start, to: end, limit: pageKeys)
+                    ).value
                     let keys = page.elements(of: "kvs").compactMap { EtcdPair($0)?.key }
                     let wantsMore = receive(keys.map { Array($0.dropFirst(folder.count)) })
                     guard wantsMore, keys.count == pageKeys, let last = keys.last else { break }

@@ -41,19 +41,19 @@ extension EtcdScript {
 
     /// - Parameter label: Names this client as the holder of what it takes.
     init(_ command: Command, label: String = "") {
-        self.init(of: command, label)
+        self.init(of: command, label: label)
         self.command = command
     }
 
-    private init(of command: Command, _ label: String) {
+    private init(of command: Command, label: String) {
         let identity: @Sendable (Context) -> JSON = { _ in
-            EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.record)])
+            EtcdRequest.transaction(success: [EtcdRequest.range(EtcdKeys.record)])
         }
         switch (command.operation, Capabilities.etcd.refusal(of: command)) {
         // The request shows that the node answers.
         case (.ask(.clock), let refusal?): self.init([], request: identity) { _ in refusal }
         case (_, let refusal?): self.init(answering: refusal)
-        case (.verb(let verb), nil): self.init(verb, of: command, label)
+        case (.verb(let verb), nil): self.init(verb, of: command, label: label)
         case (.ask(.key), nil): self.init(reading: command.key, at: EtcdKeys.lock(command.key))
         case (.ask(.value), nil): self.init(reading: command.key, at: EtcdKeys.value(command.key))
         case (.write(let value, let milliseconds), nil):
@@ -66,9 +66,10 @@ extension EtcdScript {
         case (.replaceRecord(let text, let old), nil):
             let storeKey = EtcdKeys.record
             let isExpected =
-                old.map { EtcdRequest.value(of: storeKey, is: .equal, [UInt8]($0.utf8)) }
+                old.map { EtcdRequest.value(of: storeKey, is: .equal, value: [UInt8]($0.utf8)) }
                 ?? EtcdRequest.isMissing(storeKey)
-            let request = EtcdRequest.transaction(if: [isExpected], [EtcdRequest.put(storeKey, [UInt8](text.utf8))])
+            let request = EtcdRequest.transaction(
+                if: [isExpected], success: [EtcdRequest.put(storeKey, value: [UInt8](text.utf8))])
             self.init(request: { _ in request }) { result, _ in .answer(result.succeeded ? .granted : .refused()) }
             // A full etcd refuses leases, but not the writes in a nested transaction. So a trial write asks for a lease.
             if text == old { seconds = Capabilities.etcd.shortestTTL.secondsRoundedUp }
@@ -77,17 +78,17 @@ extension EtcdScript {
         }
     }
 
-    private init(_ verb: Verb, of command: Command, _ label: String) {
+    private init(_ verb: Verb, of command: Command, label: String) {
         let (key, ownerID) = (command.key, command.ownerID)
         let storeKey = EtcdKeys.lock(key)
         let value = [UInt8]("\(ownerID) \(label)".utf8)
         switch verb {
         case .acquire(let milliseconds, let take):
-            self.init(taking: key, value, seconds: Self.seconds(milliseconds), take)
+            self.init(taking: key, value: value, seconds: Self.seconds(milliseconds), acquisition: take)
         case .raise(let number):
             self.init(key) { _ in
                 EtcdRequest.transaction(
-                    if: Self.isHeld(storeKey, by: ownerID), [Self.raise(key, to: number)],
+                    if: Self.isHeld(storeKey, by: ownerID), success: [Self.raise(key, to: number)],
                     else: [EtcdRequest.range(storeKey)]
                 )
             } answer: { result in
@@ -96,19 +97,20 @@ extension EtcdScript {
                 return Self.raised(response)
             }
         case .extend(let milliseconds):
-            self.init(extending: key, ownerID, seconds: Self.seconds(milliseconds))
+            self.init(extending: key, ownerID: ownerID, seconds: Self.seconds(milliseconds))
         case .repair(let milliseconds):
-            self.init(repairing: key, ownerID, value, seconds: Self.seconds(milliseconds))
+            self.init(repairing: key, ownerID: ownerID, value: value, seconds: Self.seconds(milliseconds))
         case .release(.nothing):
             self.init(key) { _ in
-                EtcdRequest.transaction(if: Self.isHeld(storeKey, by: ownerID), [EtcdRequest.delete(storeKey)])
+                EtcdRequest.transaction(if: Self.isHeld(storeKey, by: ownerID), success: [EtcdRequest.delete(storeKey)])
             } answer: {
                 $0.succeeded ? .released : .missing
             }
         case .release(.lock(let milliseconds)):
             self.init(key, seconds: Self.seconds(milliseconds)) { context in
                 EtcdRequest.transaction(
-                    if: Self.isHeld(storeKey, by: ownerID), [EtcdRequest.put(storeKey, nil, lease: context.lease)],
+                    if: Self.isHeld(storeKey, by: ownerID),
+                    success: [EtcdRequest.put(storeKey, value: nil, lease: context.lease)],
                     else: [EtcdRequest.range(storeKey)])
             } answer: {
                 $0.succeeded ? .granted : $0.responses.first?.pair == nil ? .missing : .refused()
@@ -135,8 +137,8 @@ extension EtcdScript {
     private static func isHeld(_ storeKey: [UInt8], by ownerID: OwnerID) -> [JSON] {
         let value = [UInt8](ownerID.description.utf8)
         return [
-            EtcdRequest.value(of: storeKey, is: .greater, value),
-            EtcdRequest.value(of: storeKey, is: .less, value + [UInt8(ascii: " ") + 1]),
+            EtcdRequest.value(of: storeKey, is: .greater, value: value),
+            EtcdRequest.value(of: storeKey, is: .less, value: value + [UInt8(ascii: " ") + 1]),
         ]
     }
 }
@@ -145,12 +147,13 @@ extension EtcdScript {
 
 extension EtcdScript {
     /// Takes the key if it is free.
-    private init(taking key: [UInt8], _ value: [UInt8], seconds: Int64, _ take: Verb.Acquisition) {
+    private init(taking key: [UInt8], value: [UInt8], seconds: Int64, acquisition take: Verb.Acquisition) {
         let storeKey = EtcdKeys.lock(key)
         let raise = take.proposedToken.map { [Self.raise(key, to: $0)] } ?? []
         self.init(key: key, seconds: seconds) { context in
             EtcdRequest.transaction(
-                if: [EtcdRequest.isMissing(storeKey)], [EtcdRequest.put(storeKey, value, lease: context.lease)] + raise,
+                if: [EtcdRequest.isMissing(storeKey)],
+                success: [EtcdRequest.put(storeKey, value: value, lease: context.lease)] + raise,
                 else: [EtcdRequest.range(storeKey)])
         } outcome: { result, _ in
             let responses = result.responses
@@ -167,41 +170,43 @@ extension EtcdScript {
     /// Raises the expiry of the key to this time from now if it holds the owner ID, and never lowers it.
     ///
     /// A lease runs from its grant. So a request that arrives late must not replace the lease of a later one.
-    private init(extending key: [UInt8], _ ownerID: OwnerID, seconds: Int64) {
+    private init(extending key: [UInt8], ownerID: OwnerID, seconds: Int64) {
         let storeKey = EtcdKeys.lock(key)
         self.init(key: key, seconds: seconds) { context in
             EtcdRequest.transaction(
                 if: Self.isHeld(storeKey, by: ownerID) + [
                     Self.isNotLonger(storeKey, than: seconds),
-                    EtcdRequest.revision(of: storeKey, is: .less, context.revision + 1),
+                    EtcdRequest.revision(of: storeKey, is: .less, revision: context.revision + 1),
                 ],
-                [EtcdRequest.put(storeKey, nil, lease: context.lease)], else: [EtcdRequest.range(storeKey)])
+                success: [EtcdRequest.put(storeKey, value: nil, lease: context.lease)],
+                else: [EtcdRequest.range(storeKey)])
         } outcome: { result, _ in
             if result.succeeded { return .answer(.granted) }
             guard let pair = result.responses.first?.pair else { return .answer(.missing) }
             guard pair.ownerID == ownerID else { return .answer(.refused()) }
             return .instead(
-                EtcdScript(extending: key, ownerID, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
+                EtcdScript(extending: key, ownerID: ownerID, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
         }
     }
 
-    private init(repairing key: [UInt8], _ ownerID: OwnerID, _ value: [UInt8], seconds: Int64) {
+    private init(repairing key: [UInt8], ownerID: OwnerID, value: [UInt8], seconds: Int64) {
         let storeKey = EtcdKeys.lock(key)
         self.init(key: key, seconds: seconds) { context in
             EtcdRequest.transaction(
-                if: [EtcdRequest.isMissing(storeKey)], [EtcdRequest.put(storeKey, value, lease: context.lease)],
+                if: [EtcdRequest.isMissing(storeKey)],
+                success: [EtcdRequest.put(storeKey, value: value, lease: context.lease)],
                 else: [EtcdRequest.range(storeKey)])
         } outcome: { result, _ in
             if result.succeeded { return .answer(.granted) }
             guard let pair = result.responses.first?.pair, pair.ownerID == ownerID else { return .answer(.refused()) }
             return .instead(
-                EtcdScript(extending: key, ownerID, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
+                EtcdScript(extending: key, ownerID: ownerID, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
         }
     }
 
     /// Whether the present lease of a key has this TTL or a shorter one. Then a new lease ends later.
     private static func isNotLonger(_ storeKey: [UInt8], than seconds: Int64) -> JSON {
-        EtcdRequest.lease(of: storeKey, is: .less, EtcdLease.firstID(seconds: seconds + 1))
+        EtcdRequest.lease(of: storeKey, is: .less, lease: EtcdLease.firstID(seconds: seconds + 1))
     }
 
     private static func remaining(of pair: EtcdPair?, _ answer: @escaping @Sendable (Nanoseconds) -> Answer) -> Outcome
@@ -239,16 +244,16 @@ extension EtcdScript {
     /// Stores the number if it is higher than the stored one, or than the low-water mark if there is none.
     private static func raise(_ key: [UInt8], to number: Int64) -> JSON {
         let storeKey = EtcdKeys.number(key)
-        let put = EtcdRequest.put(storeKey, text(of: number))
+        let put = EtcdRequest.put(storeKey, value: text(of: number))
         /// A comparison with a missing key is false, so that is asked first.
         func write(ifAbove bound: [UInt8], orMissing missing: JSON) -> JSON {
-            let isLower = EtcdRequest.value(of: bound, is: .less, text(of: number))
+            let isLower = EtcdRequest.value(of: bound, is: .less, value: text(of: number))
             return EtcdRequest.nested(
                 EtcdRequest.transaction(
-                    if: [EtcdRequest.isMissing(bound)], [missing],
+                    if: [EtcdRequest.isMissing(bound)], success: [missing],
                     else: [
                         EtcdRequest.nested(
-                            EtcdRequest.transaction(if: [isLower], [put], else: [EtcdRequest.range(bound)]))
+                            EtcdRequest.transaction(if: [isLower], success: [put], else: [EtcdRequest.range(bound)]))
                     ]))
         }
         return write(ifAbove: storeKey, orMissing: write(ifAbove: EtcdKeys.lowWaterMark, orMissing: put))
@@ -271,10 +276,10 @@ extension EtcdScript {
     private init(writing value: VersionedValue, to key: [UInt8], seconds: Int64?) {
         let storeKey = EtcdKeys.value(key)
         // A stored value with the same version has these digits and more, so it is greater too.
-        let isUpToDate = EtcdRequest.value(of: storeKey, is: .greater, [UInt8](value.paddedVersion.utf8))
+        let isUpToDate = EtcdRequest.value(of: storeKey, is: .greater, value: [UInt8](value.paddedVersion.utf8))
         self.init(key, seconds: seconds) { context in
-            let put = EtcdRequest.put(storeKey, [UInt8](value.stored.utf8), lease: context.lease)
-            return EtcdRequest.transaction(if: [isUpToDate], [], else: [put])
+            let put = EtcdRequest.put(storeKey, value: [UInt8](value.stored.utf8), lease: context.lease)
+            return EtcdRequest.transaction(if: [isUpToDate], success: [], else: [put])
         } answer: { _ in
             .granted
         }
@@ -283,7 +288,7 @@ extension EtcdScript {
     private init(reading key: [UInt8], at storeKey: [UInt8]) {
         let ranges = [EtcdRequest.range(storeKey), EtcdRequest.range(EtcdKeys.number(key))]
         // With its key, it does not overtake a command before it that takes two transactions.
-        self.init(key: key, request: { _ in EtcdRequest.transaction(ranges) }) { result, _ in
+        self.init(key: key, request: { _ in EtcdRequest.transaction(success: ranges) }) { result, _ in
             let responses = result.responses
             guard responses.count == ranges.count else { return .answer(Self.tooFewResponses) }
             let number = responses[1].pair.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }

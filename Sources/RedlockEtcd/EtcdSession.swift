@@ -67,7 +67,7 @@ final class EtcdSession {
         // A request with a token that is over is refused, also this one.
         server.authorization = nil
         let request = JSON.record(["name": .string(user), "password": .string(password ?? "")])
-        post("/v3/auth/authenticate", request) { [self] answer in
+        post("/v3/auth/authenticate", request: request) { [self] answer in
             // Clients get their passwords before the cluster asks for them.
             if case .failure(let failure) = answer, failure.hasNoUsers { return end(.success(())) }
             end(
@@ -82,23 +82,23 @@ final class EtcdSession {
     }
 
     /// Sends a request, and signs in again if the token is over.
-    func ask(_ path: String, _ request: JSON, _ answered: @escaping (Answer) -> Void) {
+    func ask(_ path: String, request: JSON, _ answered: @escaping (Answer) -> Void) {
         func postSignedIn() {
             signIn { [self] result in
                 if case .failure(let failure) = result { return answered(.failure(failure)) }
-                post(path, request, answered)
+                post(path, request: request, answered)
             }
         }
         guard signingIn.isEmpty else { return postSignedIn() }
-        post(path, request) { [self, token = server.authorization] answer in
+        post(path, request: request) { [self, token = server.authorization] answer in
             guard case .failure(let failure) = answer, failure.isSignedOut else { return answered(answer) }
             let hasNewToken = signingIn.isEmpty && server.authorization != token
-            if hasNewToken { post(path, request, answered) } else { postSignedIn() }
+            if hasNewToken { post(path, request: request, answered) } else { postSignedIn() }
         }
     }
 
-    private func post(_ path: String, _ request: JSON, _ answered: @escaping (Answer) -> Void) {
-        send(path, request, line: nil) { result in
+    private func post(_ path: String, request: JSON, _ answered: @escaping (Answer) -> Void) {
+        send(path, request: request, line: nil) { result in
             answered(
                 result.flatMap { response in
                     EtcdAnswer.read(response.body, status: response.status).map { ($0, response.date) }
@@ -108,9 +108,9 @@ final class EtcdSession {
 
     /// Asks for an endless response, and takes each part of it until the end.
     func follow(
-        _ path: String, _ request: JSON, _ part: @escaping (JSON) -> Void, ended: @escaping (EtcdFailure) -> Void
+        _ path: String, request: JSON, _ part: @escaping (JSON) -> Void, ended: @escaping (EtcdFailure) -> Void
     ) {
-        send(path, request) { line in
+        send(path, request: request) { line in
             switch EtcdAnswer.read(line, status: 200) {
             case .success(let value): part(value["result"] ?? .null)
             case .failure(let failure): ended(failure)
@@ -131,12 +131,12 @@ final class EtcdSession {
     }
 
     private func send(
-        _ path: String, _ request: JSON, line: (([UInt8]) -> Void)?,
+        _ path: String, request: JSON, line: (([UInt8]) -> Void)?,
         completion: @escaping (Result<HTTPClient.Response, EtcdFailure>) -> Void
     ) {
         guard !isClosed else { return }
         var id: HTTPClient.RequestID?
-        id = client.post(path, request.compact, to: server, within: line == nil ? timeLimit() : nil, line: line) {
+        id = client.post(path, body: request.compact, to: server, within: line == nil ? timeLimit() : nil, line: line) {
             [self] result in
             if let id { requests.remove(id) }
             completion(

@@ -63,7 +63,7 @@ internal import RedlockCore
         unsafe redlock_curl_set_handlers(
             libcurl, multi,
             { _, socket, what, context, _ in
-                unsafe HTTPClient.from(context!).watch(socket, what)
+                unsafe HTTPClient.from(context!).watch(socket, subject: what)
                 return 0
             },
             { _, milliseconds, context in
@@ -92,7 +92,7 @@ extension HTTPClient {
     ///   - line: For a response without an end: takes each of its lines.
     ///   - completion: Called once on the event loop, but not if the request is cancelled.
     func post(
-        _ path: String, _ body: String, to server: Server, within limit: Nanoseconds? = nil,
+        _ path: String, body: String, to server: Server, within limit: Nanoseconds? = nil,
         line: (([UInt8]) -> Void)? = nil,
         completion: @escaping (Result<Response, Failure>) -> Void
     ) -> RequestID {
@@ -113,11 +113,11 @@ extension HTTPClient {
         request.setHeaders(
             ["Content-Type: application/json", "Expect:"]
                 + (server.authorization.map { ["Authorization: \($0)"] } ?? []))
-        request.setList([server.connectTo], CURLOPT_CONNECT_TO)
+        request.setList([server.connectTo], option: CURLOPT_CONNECT_TO)
         if let limit {
             unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_TIMEOUT_MS, Int(limit.millisecondsRoundedUp))
         }
-        if let tls = server.tls { request.secure(by: tls, server.certificates) }
+        if let tls = server.tls { request.secure(by: tls, files: server.certificates) }
         unsafe redlock_curl_set_write(
             libcurl, easy,
             { bytes, size, count, context in
@@ -192,7 +192,7 @@ extension HTTPClient {
         }
     }
 
-    private func watch(_ socket: Int32, _ what: Int32) {
+    private func watch(_ socket: Int32, subject what: Int32) {
         guard what != CURL_POLL_REMOVE else {
             sockets.removeValue(forKey: socket)?.close(discardUnsent: discardsUnsent)
             return
@@ -200,7 +200,8 @@ extension HTTPClient {
         let interest: EventLoop.Interest = what & CURL_POLL_OUT == 0 ? .read : .readAndWrite
         if let known = sockets[socket] { return known.change(to: interest) }
         // Without a watch, the request ends by its node's time-out.
-        sockets[socket] = try? ForeignSocket(socket, interest, loop: loop) { [unowned self] in act(on: socket) }
+        sockets[socket] = try? ForeignSocket(socket, interest: interest, loop: loop) { [unowned self] in act(on: socket)
+        }
     }
 
     private func wake(after milliseconds: Int64) {
@@ -241,9 +242,9 @@ extension HTTPClient {
             unsafe lists.forEach { unsafe libcurl.curl_slist_free_all($0) }
         }
 
-        func setHeaders(_ texts: [String]) { setList(texts, CURLOPT_HTTPHEADER) }
+        func setHeaders(_ texts: [String]) { setList(texts, option: CURLOPT_HTTPHEADER) }
 
-        func setList(_ texts: [String], _ option: CURLoption) {
+        func setList(_ texts: [String], option: CURLoption) {
             var list: UnsafeMutablePointer<curl_slist>?
             for text in texts { unsafe list = libcurl.curl_slist_append(list, text) ?? list }
             guard let list = unsafe list else { return }
@@ -251,7 +252,7 @@ extension HTTPClient {
             unsafe redlock_curl_set_list(libcurl, easy, option, list)
         }
 
-        func secure(by tls: TLSSettings, _ files: Certificates?) {
+        func secure(by tls: TLSSettings, files: Certificates?) {
             func set(_ option: CURLoption, _ bytes: [UInt8]?) {
                 if let bytes { unsafe redlock_curl_set_bytes(libcurl, easy, option, bytes, bytes.count) }
             }

@@ -60,7 +60,7 @@ package final class ChildProcess: Sendable {
         case unknown
     }
 
-    package init(_ arguments: [[UInt8]], _ conditions: Conditions) throws(SpawnError) {
+    package init(_ arguments: [[UInt8]], conditions: Conditions) throws(SpawnError) {
         let words = unsafe CStrings(arguments)
         let variables = unsafe CStrings(Self.environment(conditions))
         defer {
@@ -93,7 +93,7 @@ package final class ChildProcess: Sendable {
         conditions.input = input.map { .descriptor($0) } ?? .null
         conditions.output = output.map { .descriptor($0) } ?? .null
         conditions.errors = errors.map { .descriptor($0) } ?? .null
-        try self.init(arguments.map { [UInt8]($0.utf8) }, conditions)
+        try self.init(arguments.map { [UInt8]($0.utf8) }, conditions: conditions)
     }
 
     private static func environment(_ conditions: Conditions) -> [[UInt8]] {

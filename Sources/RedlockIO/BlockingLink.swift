@@ -15,7 +15,7 @@ package final class BlockingLink: @unchecked Sendable {
         loop = try EventLoop()
         links = makeLinks(loop)
         try loop.start(
-            onTimer: { [links] in links.timer() },
+            onTimer: { [links] in links.handleTimer() },
             onIteration: { [links, loop] in
                 links.flush()
                 if let deadline = links.deadline { loop.wake(at: deadline) }

@@ -26,7 +26,7 @@ package final class BlockingWork<Value> {
         running.append(runs)
         let (number, worker) = (runs, Passage(self))
         let finish: @Sendable (Passage<Value>) -> Void = { [loop] result in
-            loop.perform { worker.content.finish(number, result.content) }
+            loop.perform { worker.content.finish(number, value: result.content) }
         }
         do throws(ThreadError) {
             try startThread("redlock-worker") { finish(Passage(work())) }
@@ -38,7 +38,7 @@ package final class BlockingWork<Value> {
     /// Drops the answer of the work that is running.
     package func cancel() { waiting = nil }
 
-    private func finish(_ number: Int, _ value: Value) {
+    private func finish(_ number: Int, value: Value) {
         let isLatest = running.last == number
         running.removeAll { $0 == number }
         if isLatest { waiting.take()?(value) }

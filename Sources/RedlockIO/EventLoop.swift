@@ -131,7 +131,7 @@ extension EventLoop {
         thread = .current
         unsafe withUnsafeTemporaryAllocation(of: Poller.Event.self, capacity: Self.eventsPerIteration) { buffer in
             while !isStopped {
-                unsafe serve(wait(buffer, blocks: true), buffer)
+                unsafe serve(wait(buffer, blocks: true), buffer: buffer)
                 isWoken.withLock { $0 = false }
                 for action in takeActions() { action() }
                 onIteration()
@@ -146,7 +146,7 @@ extension EventLoop {
     }
 
     /// - Parameter buffer: The buffer that holds the events. It is used again if the timer has expired.
-    private func serve(_ events: Events, _ buffer: Events) {
+    private func serve(_ events: Events, buffer: Events) {
         guard unsafe serveSockets(events) else { return }
         servedAt = time.nanoseconds
         // Replies may have arrived while this process was paused. Read them before the timer counts them as timed out.
@@ -191,7 +191,7 @@ extension EventLoop {
     /// Watches a socket until ``unwatch(_:)``. The handler should always read. `writable` is true if the socket can be
     /// written or has failed.
     package func watch(
-        _ descriptor: Int32, _ interest: Interest, handler: @escaping (_ writable: Bool) -> Void
+        _ descriptor: Int32, interest: Interest, handler: @escaping (_ writable: Bool) -> Void
     ) throws(SystemError) -> WatchID {
         preconditionOnLoop()
         lastWatch += 1

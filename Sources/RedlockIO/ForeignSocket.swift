@@ -13,7 +13,7 @@ package final class ForeignSocket {
 
     /// - Parameter handler: Called when the socket may be read, may be written if that is of interest, or has failed.
     package init(
-        _ socket: Int32, _ interest: EventLoop.Interest, loop: EventLoop, handler: @escaping () -> Void
+        _ socket: Int32, interest: EventLoop.Interest, loop: EventLoop, handler: @escaping () -> Void
     ) throws(EventLoop.SystemError) {
         self.loop = loop
         self.interest = interest
@@ -22,7 +22,7 @@ package final class ForeignSocket {
             throw EventLoop.SystemError(description: "a copy of a descriptor: \(describeError(errno))")
         }
         do throws(EventLoop.SystemError) {
-            watch = try loop.watch(descriptor, interest) { _ in handler() }
+            watch = try loop.watch(descriptor, interest: interest) { _ in handler() }
         } catch {
             _ = RedlockPlatform.close(descriptor)
             throw error

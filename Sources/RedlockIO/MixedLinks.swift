@@ -68,8 +68,8 @@ package final class MixedLinks: NodeLinks {
 
     package var deadline: Int64? { parts.compactMap(\.links.deadline).min() }
 
-    package func timer() {
-        for part in parts { part.links.timer() }
+    package func handleTimer() {
+        for part in parts { part.links.handleTimer() }
     }
 
     package func close() {

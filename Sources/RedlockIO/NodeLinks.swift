@@ -50,7 +50,7 @@ package protocol NodeLinks: AnyObject {
     /// When to call ``timer()`` next, in nanoseconds of the loop's time source. Nil for never.
     var deadline: Int64? { get }
     /// Called when ``deadline`` may have passed.
-    func timer()
+    func handleTimer()
 
     /// Releases all handlers. By then all links are closed or have ended, and there are no more events.
     func close()
@@ -59,5 +59,5 @@ package protocol NodeLinks: AnyObject {
 extension NodeLinks {
     package func use(_ credentials: Secret, at node: Int) {}
     package var deadline: Int64? { nil }
-    package func timer() {}
+    package func handleTimer() {}
 }

@@ -70,9 +70,9 @@ package final class RenewingLinks: NodeLinks {
 
     package var deadline: Int64? { (nodes.compactMap(\.due) + [links.deadline].compactMap { $0 }).min() }
 
-    package func timer() {
+    package func handleTimer() {
         for node in nodes.indices where nodes[node].due ?? .max <= loop.time.nanoseconds { fetch(node) }
-        links.timer()
+        links.handleTimer()
     }
 
     package func close() {
@@ -105,20 +105,20 @@ extension RenewingLinks {
             nodes[node].reader.run(
                 { Outcome { try Secret(user: user, file: path) } },
                 or: { .failure(NodeAddress.ParseError(description: $0)) },
-                answer: { [weak self] in self?.finish($0, of: node, number) })
+                answer: { [weak self] in self?.finish($0, of: node, number: number) })
         case .closure(let closure):
             let links = Passage(self)
             nodes[node].task = Task.detached { [loop] in
                 let outcome: Outcome
                 do { outcome = .success(try await closure()) } catch { outcome = .failure(error) }
-                loop.perform { links.content.finish(outcome, of: node, number) }
+                loop.perform { links.content.finish(outcome, of: node, number: number) }
             }
         case nil: break
         }
     }
 
     /// An open connection outlives a fetch that fails.
-    private func finish(_ outcome: Outcome, of node: Int, _ number: Int) {
+    private func finish(_ outcome: Outcome, of node: Int, number: Int) {
         guard nodes[node].fetches == number else { return }
         (nodes[node].isFetching, nodes[node].task) = (false, nil)
         switch outcome {

@@ -76,7 +76,7 @@ package struct SocketAddress: Sendable {
 
     /// Returns a new non-blocking socket that is connected or connecting to this address. It is closed on exec.
     package func connectedSocket() -> Result<Int32, SocketError> {
-        let descriptor = makeSocket(family, .stream, blocks: false)
+        let descriptor = makeSocket(family, kind: .stream, blocks: false)
         guard descriptor >= 0 else { return .failure(SocketError(number: errno)) }
         if family != AF_UNIX {
             var on: Int32 = 1

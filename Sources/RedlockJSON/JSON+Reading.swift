@@ -57,7 +57,7 @@ private struct JSONReader {
         switch try peek() {
         case UInt8(ascii: "{"):
             var members: [JSON.Member] = []
-            try list("{", "}") { (reader: inout JSONReader) throws(JSON.ParseError) in
+            try list("{", close: "}") { (reader: inout JSONReader) throws(JSON.ParseError) in
                 guard try reader.peek() == UInt8(ascii: "\"") else { throw reader.error("a key is missing") }
                 let key = try reader.string()
                 try reader.take(":")
@@ -67,25 +67,25 @@ private struct JSONReader {
                 guard members.count < Self.maximumMembers else {
                     throw reader.error("an object has more than \(Self.maximumMembers) keys")
                 }
-                members.append(JSON.Member(key, try reader.value(depth: depth + 1)))
+                members.append(JSON.Member(key, value: try reader.value(depth: depth + 1)))
             }
             return .object(members)
         case UInt8(ascii: "["):
             var elements: [JSON] = []
-            try list("[", "]") { (reader: inout JSONReader) throws(JSON.ParseError) in
+            try list("[", close: "]") { (reader: inout JSONReader) throws(JSON.ParseError) in
                 elements.append(try reader.value(depth: depth + 1))
             }
             return .array(elements)
         case UInt8(ascii: "\""): return .string(try string())
-        case UInt8(ascii: "t"): return try word("true", .bool(true))
-        case UInt8(ascii: "f"): return try word("false", .bool(false))
-        case UInt8(ascii: "n"): return try word("null", .null)
+        case UInt8(ascii: "t"): return try word("true", value: .bool(true))
+        case UInt8(ascii: "f"): return try word("false", value: .bool(false))
+        case UInt8(ascii: "n"): return try word("null", value: .null)
         default: return try number()
         }
     }
 
     private mutating func list(
-        _ open: Unicode.Scalar, _ close: Unicode.Scalar,
+        _ open: Unicode.Scalar, close: Unicode.Scalar,
         _ element: (inout JSONReader) throws(JSON.ParseError) -> Void
     ) throws(JSON.ParseError) {
         try take(open)
@@ -101,7 +101,7 @@ private struct JSONReader {
         position += 1
     }
 
-    private mutating func word(_ word: String, _ value: JSON) throws(JSON.ParseError) -> JSON {
+    private mutating func word(_ word: String, value: JSON) throws(JSON.ParseError) -> JSON {
         guard bytes[position...].starts(with: word.utf8) else { throw error("an unknown word") }
         position += word.utf8.count
         return value

@@ -17,7 +17,7 @@ package indirect enum JSON: Hashable, Sendable {
         package var key: String
         package var value: JSON
 
-        package init(_ key: String, _ value: JSON) {
+        package init(_ key: String, value: JSON) {
             self.key = key
             self.value = value
         }
@@ -29,7 +29,7 @@ package indirect enum JSON: Hashable, Sendable {
 
     /// An object with its members in the given order. Members without a value are left out.
     package static func record(_ members: KeyValuePairs<String, JSON?>) -> JSON {
-        .object(members.compactMap { key, value in value.map { Member(key, $0) } })
+        .object(members.compactMap { key, value in value.map { Member(key, value: $0) } })
     }
 
     package subscript(_ key: String) -> JSON? {
@@ -51,14 +51,14 @@ extension JSON {
     /// The value on one line, with spaces after commas and colons.
     package var text: String {
         var text = ""
-        write(to: &text, indent: nil, Separators(element: ", ", key: ": "))
+        write(to: &text, indent: nil, separators: Separators(element: ", ", key: ": "))
         return text
     }
 
     /// The value on one line, without spaces.
     package var compact: String {
         var text = ""
-        write(to: &text, indent: nil, Separators(element: ",", key: ":"))
+        write(to: &text, indent: nil, separators: Separators(element: ",", key: ":"))
         return text
     }
 
@@ -78,7 +78,7 @@ extension JSON {
     /// The value indented by two spaces. A part that fits on one line stays on one line.
     package var pretty: String {
         var text = ""
-        write(to: &text, indent: 0, Separators(element: ", ", key: ": "))
+        write(to: &text, indent: 0, separators: Separators(element: ", ", key: ": "))
         return text + "\n"
     }
 
@@ -87,7 +87,7 @@ extension JSON {
         let key: String
     }
 
-    private func write(to text: inout String, indent: Int?, _ separators: Separators) {
+    private func write(to text: inout String, indent: Int?, separators: Separators) {
         switch self {
         case .null: text += "null"
         case .bool(let value): text += value ? "true" : "false"
@@ -95,21 +95,21 @@ extension JSON {
         case .decimal(let value): text += String(value)
         case .string(let value): JSON.writeString(value, to: &text)
         case .array(let elements):
-            JSON.writeList("[", "]", elements, to: &text, indent: indent, separators) {
-                $0.write(to: &$1, indent: $2, separators)
+            JSON.writeList("[", close: "]", elements: elements, to: &text, indent: indent, separators: separators) {
+                $0.write(to: &$1, indent: $2, separators: separators)
             }
         case .object(let members):
-            JSON.writeList("{", "}", members, to: &text, indent: indent, separators) {
+            JSON.writeList("{", close: "}", elements: members, to: &text, indent: indent, separators: separators) {
                 JSON.writeString($0.key, to: &$1)
                 $1 += separators.key
-                $0.value.write(to: &$1, indent: $2, separators)
+                $0.value.write(to: &$1, indent: $2, separators: separators)
             }
         }
     }
 
     private static func writeList<Element>(
-        _ open: String, _ close: String, _ elements: [Element], to text: inout String, indent: Int?,
-        _ separators: Separators, _ write: (Element, inout String, Int?) -> Void
+        _ open: String, close: String, elements: [Element], to text: inout String, indent: Int?,
+        separators: Separators, _ write: (Element, inout String, Int?) -> Void
     ) {
         var line = open
         for (index, element) in elements.enumerated() {

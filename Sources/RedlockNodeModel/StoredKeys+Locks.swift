@@ -24,31 +24,32 @@ extension StoredKeys {
         case .acquire(let milliseconds, .plain):
             let current = keys[resources[0]]
             guard current == nil else { return (.refused(), .nothing) }
-            set(entry(milliseconds), resources)
+            set(entry(milliseconds), resources: resources)
             return (.granted, .set(over: current))
         case .acquire(let milliseconds, let take):
-            return acquire(command, entry(milliseconds), resources, number: take.proposedToken, wall)
+            return acquire(
+                command, entry: entry(milliseconds), resources: resources, number: take.proposedToken, at: wall)
         case .raise(let number):
             guard !isGone, !isForeign else {
                 return (isForeign ? .refused() : .missing, .nothing)
             }
-            let answer = accept(number, resources, isFirstWrite: true)
+            let answer = accept(number, resources: resources, isFirstWrite: true)
             return (answer, answer == .granted ? .numbered(owner: held(resources[0])) : .nothing)
         case .extend(let milliseconds):
             guard !isForeign else { return (.refused(), .nothing) }
-            return isGone ? (.missing, .nothing) : prolong(entry(milliseconds), resources)
+            return isGone ? (.missing, .nothing) : prolong(entry(milliseconds), resources: resources)
         case .repair(let milliseconds):
-            return isForeign ? (.refused(), .nothing) : prolong(entry(milliseconds), resources)
-        case .release(.nothing): return release(command, resources, wall)
+            return isForeign ? (.refused(), .nothing) : prolong(entry(milliseconds), resources: resources)
+        case .release(.nothing): return release(command, resources: resources, at: wall)
         case .release(.lock(let milliseconds)):
             if isGone || isForeign { return (isGone ? .missing : .refused(), .nothing) }
-            set(entry(milliseconds), resources)
+            set(entry(milliseconds), resources: resources)
             return (.granted, .left)
         case nil: preconditionFailure("\(command.operation) changes no lock")
         }
     }
 
-    private mutating func release(_ command: Command, _ resources: [Int], _ wall: Int64) -> (
+    private mutating func release(_ command: Command, resources: [Int], at wall: Int64) -> (
         answer: Answer, effect: Effect
     ) {
         var deleted: Entry?
@@ -58,45 +59,45 @@ extension StoredKeys {
             }
             if entry != nil { forget(resource) }
             deleted = deleted ?? entry
-            afterRelease(command, resource, isDeleted: entry != nil, wall)
+            afterRelease(command, resource: resource, isDeleted: entry != nil, at: wall)
         }
         return deleted.map { (.released, .deleted($0)) } ?? (.missing, .nothing)
     }
 
     private mutating func acquire(
-        _ command: Command, _ entry: Entry, _ resources: [Int], number: Int64?, _ wall: Int64
+        _ command: Command, entry: Entry, resources: [Int], number: Int64?, at wall: Int64
     ) -> (answer: Answer, effect: Effect) {
         if let error = memoryError { return (.error(error), .nothing) }
-        if let refusal = refusal(of: command, resources, wall) {
+        if let refusal = refusal(of: command, resources: resources, at: wall) {
             return (refusal, .nothing)
         }
         if let number, let refusal = refusal(resources, offer: number) { return (refusal, .nothing) }
-        set(entry, resources)
-        for resource in resources { leave(command, resource) }
-        return (number.map { accept($0, resources) } ?? .granted, .set(over: nil))
+        set(entry, resources: resources)
+        for resource in resources { leave(command, resource: resource) }
+        return (number.map { accept($0, resources: resources) } ?? .granted, .set(over: nil))
     }
 
     /// Why an acquire is refused; nil if it is granted. A request that is refused joins the queue of each name.
-    private mutating func refusal(of command: Command, _ resources: [Int], _ wall: Int64) -> Answer? {
+    private mutating func refusal(of command: Command, resources: [Int], at wall: Int64) -> Answer? {
         let awaited = command.entry?.awaitedName.flatMap { held(resources[Int($0)]) == nil ? nil : Int($0) }
         let taken = awaited ?? resources.firstIndex { held($0) != nil }
         guard
             let name = taken
-                ?? resources.firstIndex(where: { entry(at: 0, of: $0, before: command.order, wall) != nil })
+                ?? resources.firstIndex(where: { entry(at: 0, of: $0, before: command.order, wall: wall) != nil })
         else { return nil }
         let obstacle: Obstacle = taken == nil ? .waiter : resources.count == 1 ? .holder : .name(UInt8(name))
         for resource in resources {
             let waitsHere = awaited == nil || resource == resources[name]
-            if waitsHere { join(command, resource, wall) } else { leave(command, resource) }
-            serveHead(after: command, resource, mayShare: false, wall)
+            if waitsHere { join(command, resource: resource, at: wall) } else { leave(command, resource: resource) }
+            serveHead(after: command, resource: resource, mayShare: false, at: wall)
         }
         let key = keys[resources[name]]
         return .refused(
             obstacle, milliseconds: (key?.expiresAt ?? wall) - wall, owner: key?.owner ?? .anonymous,
-            ahead: countAhead(of: command, resources[name], wall))
+            ahead: countAhead(of: command, resource: resources[name], at: wall))
     }
 
-    private mutating func set(_ entry: Entry, _ resources: [Int]) {
+    private mutating func set(_ entry: Entry, resources: [Int]) {
         for resource in resources {
             recordChange(resource)
             keys[resource] = entry
@@ -111,7 +112,7 @@ extension StoredKeys {
     ///
     /// - Parameter isFirstWrite: Whether the script has not written yet. Later writes need no free memory.
     private mutating func accept(
-        _ number: Int64, _ resources: [Int], isFirstWrite: Bool = false
+        _ number: Int64, resources: [Int], isFirstWrite: Bool = false
     ) -> Answer {
         if let refusal = refusal(resources, offer: number) { return refusal }
         let top = resources.map { highest($0) }.max() ?? 0
@@ -124,7 +125,7 @@ extension StoredKeys {
     }
 
     /// Raises the expiry of all keys. A repair sets those that are missing.
-    private mutating func prolong(_ entry: Entry, _ resources: [Int]) -> (answer: Answer, effect: Effect) {
+    private mutating func prolong(_ entry: Entry, resources: [Int]) -> (answer: Answer, effect: Effect) {
         var effect = Effect.nothing
         for resource in resources {
             if let current = held(resource) {
@@ -135,7 +136,7 @@ extension StoredKeys {
             } else {
                 // A script may write without memory after its first write.
                 if case .nothing = effect, let error = memoryError { return (.error(error), .nothing) }
-                set(entry, [resource])
+                set(entry, resources: [resource])
                 effect = .set(over: nil)
             }
         }

@@ -14,7 +14,7 @@ extension StoredKeys {
 
     /// Executes a command of a lock that others can hold too.
     mutating func executeOnSharedHolders(
-        _ command: Command, _ origin: Origin, _ resource: Int, _ wall: Int64
+        _ command: Command, origin: Origin, resource: Int, at wall: Int64
     ) -> (answer: Answer, effect: Effect) {
         let want = Want(command.mode)
         let permit: UInt16? = if case .permit(let number, _) = command.mode { number } else { nil }
@@ -29,20 +29,24 @@ extension StoredKeys {
         let ttl: Int64
         switch command.verb {
         case .acquire(let milliseconds, _):
-            if let refusal = refusal(of: command, resource, others, permit: permit, isOther: isOther, wall) {
+            if let refusal = refusal(
+                of: command, resource: resource, holders: others, permit: permit, isOther: isOther, at: wall)
+            {
                 return (refusal, .nothing)
             }
             ttl = milliseconds
         case .extend(let milliseconds), .repair(let milliseconds):
-            guard own != nil || !isOther && !isTaken(permit, want, others) else { return (.refused(), .nothing) }
+            guard own != nil || !isOther && !isTaken(permit, want: want, others: others) else {
+                return (.refused(), .nothing)
+            }
             guard own != nil || command.setsKey else { return (.missing, .nothing) }
             ttl = milliseconds
         case .release(.nothing):
             if let own {
                 others.remove(at: own)
-                store(others, want, origin, resource, wall)
+                store(others, want: want, origin: origin, resource: resource, at: wall)
             }
-            afterRelease(command, resource, isDeleted: own != nil, wall)
+            afterRelease(command, resource: resource, isDeleted: own != nil, at: wall)
             return own == nil ? (.missing, .nothing) : (.released, .freed)
         case .raise, .release, nil:
             preconditionFailure("\(command.operation) has no form for \(command.mode)")
@@ -54,21 +58,21 @@ extension StoredKeys {
         others.append(
             SharedHolder(
                 ownerID: command.ownerID, expiresAt: max(command.isAcquire ? 0 : earlier, wall + ttl), permit: permit))
-        store(others, want, origin, resource, wall)
+        store(others, want: want, origin: origin, resource: resource, at: wall)
         guard command.isAcquire else { return (.granted, .nothing) }
-        leave(command, resource)
+        leave(command, resource: resource)
         serveHead(
-            after: command, resource, mayShare: others.count < want.permits ?? .max, wall)
+            after: command, resource: resource, mayShare: others.count < want.permits ?? .max, at: wall)
         return (.granted, .nothing)
     }
 
-    private func isTaken(_ permit: UInt16?, _ want: Want, _ others: [SharedHolder]) -> Bool {
+    private func isTaken(_ permit: UInt16?, want: Want, others: [SharedHolder]) -> Bool {
         want.permits != nil && others.contains { $0.permit == permit }
     }
 
     /// Why an acquire is refused; nil if it is granted. A request that is refused joins the queue.
     private mutating func refusal(
-        of command: Command, _ resource: Int, _ holders: [SharedHolder], permit: UInt16?, isOther: Bool, _ wall: Int64
+        of command: Command, resource: Int, holders: [SharedHolder], permit: UInt16?, isOther: Bool, at wall: Int64
     ) -> Answer? {
         let want = Want(command.mode)
         if isOther, permit != nil, case .sharedHolders(.permit(let count)) = keys[resource]?.form {
@@ -78,29 +82,28 @@ extension StoredKeys {
         let (obstacle, end, owner): (Obstacle, Int64, OwnerID?)
         if isOther, let key = keys[resource] {
             (obstacle, end, owner) = (.holder, key.expiresAt, key.owner)
-        } else if room > 0, let entry = firstNotPassed(by: command, resource, room: room, wall) {
+        } else if room > 0, let entry = firstNotPassed(by: command, resource: resource, room: room, at: wall) {
             (obstacle, end, owner) = (.waiter, entry.expiresAt, nil)
-        } else if isTaken(permit, want, holders), let count = want.permits {
+        } else if isTaken(permit, want: want, others: holders), let count = want.permits {
             let free = (0..<count).map { number in !holders.contains { $0.permit.map(Int.init) == number } }
             (obstacle, end) = (.permitTaken(free: free), holders.map(\.expiresAt).min() ?? wall)
             owner = holders.first { $0.permit == permit }?.ownerID
         } else {
             return nil
         }
-        join(command, resource, wall)
-        serveHead(after: command, resource, mayShare: false, wall)
+        join(command, resource: resource, at: wall)
+        serveHead(after: command, resource: resource, mayShare: false, at: wall)
         return .refused(
             obstacle, milliseconds: end - wall, owner: owner ?? .anonymous,
-            ahead: countAhead(of: command, resource, wall))
+            ahead: countAhead(of: command, resource: resource, at: wall))
     }
 
     /// The waiter that keeps this request out; nil if it may pass all that are ahead.
     ///
     /// - Parameter room: How many requests like this one can get the resource now.
-    private mutating func firstNotPassed(by command: Command, _ resource: Int, room: Int, _ wall: Int64) -> QueueEntry?
-    {
+    private mutating func firstNotPassed(by command: Command, resource: Int, room: Int, at wall: Int64) -> QueueEntry? {
         for index in 0...Limits.passedWaiters {
-            guard let other = entry(at: index, of: resource, before: command.order, wall) else { return nil }
+            guard let other = entry(at: index, of: resource, before: command.order, wall: wall) else { return nil }
             if other.waiter.want != Want(command.mode) || index + 1 >= room || index == Limits.passedWaiters {
                 return other
             }
@@ -109,7 +112,7 @@ extension StoredKeys {
     }
 
     private mutating func store(
-        _ sharedHolders: [SharedHolder], _ want: Want, _ origin: Origin, _ resource: Int, _ wall: Int64
+        _ sharedHolders: [SharedHolder], want: Want, origin: Origin, resource: Int, at wall: Int64
     ) {
         recordChange(resource)
         let last = sharedHolders.map(\.expiresAt).max()

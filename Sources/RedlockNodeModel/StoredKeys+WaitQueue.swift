@@ -23,7 +23,7 @@ extension StoredKeys {
     func held(_ resource: Int) -> Entry? { keys[resource].flatMap { $0.isReserved ? nil : $0 } }
 
     /// The entry at this index, if its order is below the bound. Drops expired entries on the way.
-    mutating func entry(at index: Int, of resource: Int, before bound: WaitQueue.Order? = nil, _ wall: Int64)
+    mutating func entry(at index: Int, of resource: Int, before bound: WaitQueue.Order? = nil, wall: Int64)
         -> QueueEntry?
     {
         while index < queues[resource].entries.count, case let entry = queues[resource].entries[index],
@@ -35,24 +35,25 @@ extension StoredKeys {
         return nil
     }
 
-    private func position(of command: Command, _ resource: Int) -> Int {
+    private func position(of command: Command, resource: Int) -> Int {
         queues[resource].entries.firstIndex { $0.waiter.order >= command.order } ?? queues[resource].entries.count
     }
 
-    mutating func countAhead(of command: Command, _ resource: Int, _ wall: Int64) -> Int {
-        entry(at: 0, of: resource, before: command.order, wall) == nil ? 0 : position(of: command, resource)
+    mutating func countAhead(of command: Command, resource: Int, at wall: Int64) -> Int {
+        entry(at: 0, of: resource, before: command.order, wall: wall) == nil
+            ? 0 : position(of: command, resource: resource)
     }
 
-    mutating func leave(_ command: Command, _ resource: Int) {
+    mutating func leave(_ command: Command, resource: Int) {
         queues[resource].entries.removeAll { $0.waiter.order == command.order }
     }
 
-    mutating func join(_ command: Command, _ resource: Int, _ wall: Int64) {
-        leave(command, resource)
+    mutating func join(_ command: Command, resource: Int, at wall: Int64) {
+        leave(command, resource: resource)
         guard case let lifetime = Int64(command.entry?.milliseconds ?? 0), lifetime > 0 else {
             return
         }
-        let end = position(of: command, resource)
+        let end = position(of: command, resource: resource)
         for index in (max(end - 2, 0)..<end).reversed() where !queues[resource].entries[index].counts(at: wall) {
             queues[resource].entries.remove(at: index)
         }
@@ -60,15 +61,15 @@ extension StoredKeys {
         if queues[resource].entries.isEmpty { queues[resource].expiresAt = 0 }
         let waiter = WaitQueue.Waiter(order: command.order, want: Want(command.mode))
         let entry = QueueEntry(waiter: waiter, expiresAt: wall + lifetime, lifetime: lifetime)
-        queues[resource].entries.insert(entry, at: position(of: command, resource))
+        queues[resource].entries.insert(entry, at: position(of: command, resource: resource))
         queues[resource].expiresAt = max(queues[resource].expiresAt, entry.expiresAt)
     }
 
     /// Notifies the head if it can have the resource now, and reserves a free key for it.
     ///
     /// - Parameter mayShare: Whether the holders may have room for one more of their kind.
-    mutating func serveHead(after command: Command, _ resource: Int, mayShare: Bool, _ wall: Int64) {
-        guard let head = entry(at: 0, of: resource, wall) else {
+    mutating func serveHead(after command: Command, resource: Int, mayShare: Bool, at wall: Int64) {
+        guard let head = entry(at: 0, of: resource, wall: wall) else {
             if keys[resource]?.isReserved == true { forget(resource) }
             return
         }
@@ -84,11 +85,11 @@ extension StoredKeys {
         if isNews, order != command.order { published.append((resource, .turn(order))) }
     }
 
-    mutating func afterRelease(_ command: Command, _ resource: Int, isDeleted: Bool, _ wall: Int64) {
+    mutating func afterRelease(_ command: Command, resource: Int, isDeleted: Bool, at wall: Int64) {
         guard hasQueues else { return isDeleted ? published.append((resource, .free)) : () }
         guard isDeleted || command.entry?.milliseconds ?? 0 == 0 else { return }
-        join(command, resource, wall)
-        serveHead(after: command, resource, mayShare: true, wall)
+        join(command, resource: resource, at: wall)
+        serveHead(after: command, resource: resource, mayShare: true, at: wall)
     }
 }
 

@@ -288,11 +288,11 @@ extension StoredKeys {
         switch command.operation {
         case .verb:
             guard knows(command) else { return (Self.unknownScript, .nothing) }
-            return executeOnSharedHolders(command, origin, resource, Self.wall(reading))
+            return executeOnSharedHolders(command, origin: origin, resource: resource, at: Self.wall(reading))
         case .requestHandOver:
             published.append((resource, .stepDown(command.ownerID)))
             return (.granted, .nothing)
-        case .ask(.key): return (.key(report(resource, Self.wall(reading), subscribers)), .nothing)
+        case .ask(.key): return (.key(report(resource, at: Self.wall(reading), subscribers: subscribers)), .nothing)
         case .ask, .write, .replaceRecord: preconditionFailure("the keys do not know their server")
         }
     }
@@ -314,7 +314,7 @@ extension StoredKeys {
     }
 
     /// The value is without labels, because this model stores none.
-    private func report(_ resource: Int, _ wall: Int64, _ subscribers: Int) -> KeyReport {
+    private func report(_ resource: Int, at wall: Int64, subscribers: Int) -> KeyReport {
         var report = KeyReport()
         if let entry = keys[resource] {
             let live = sharedHolders[resource].filter { $0.expiresAt >= wall }

@@ -33,16 +33,18 @@ public struct Poller {
     ///
     /// - Returns: False if the system refuses, with the reason in `errno`. The same applies to the next two functions.
     package func add(_ descriptor: Int32, as number: UInt64, writes: Bool) -> Bool {
-        control(EPOLL_CTL_ADD, descriptor, number, writes)
+        control(EPOLL_CTL_ADD, descriptor: descriptor, number: number, writes: writes)
     }
 
     package func change(_ descriptor: Int32, as number: UInt64, writes: Bool) -> Bool {
-        control(EPOLL_CTL_MOD, descriptor, number, writes)
+        control(EPOLL_CTL_MOD, descriptor: descriptor, number: number, writes: writes)
     }
 
-    package func remove(_ descriptor: Int32) -> Bool { control(EPOLL_CTL_DEL, descriptor, 0, false) }
+    package func remove(_ descriptor: Int32) -> Bool {
+        control(EPOLL_CTL_DEL, descriptor: descriptor, number: 0, writes: false)
+    }
 
-    private func control(_ operation: Int32, _ descriptor: Int32, _ number: UInt64, _ writes: Bool) -> Bool {
+    private func control(_ operation: Int32, descriptor: Int32, number: UInt64, writes: Bool) -> Bool {
         var event = unsafe epoll_event()
         unsafe event.events = EPOLLIN.rawValue | (writes ? EPOLLOUT.rawValue : 0)
         unsafe event.data.u64 = number

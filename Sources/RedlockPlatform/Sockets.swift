@@ -14,7 +14,7 @@ package enum SocketKind {
 }
 
 /// Creates a socket that is closed on exec. Returns -1 if that fails, with the reason in `errno`.
-package func makeSocket(_ family: Int32, _ kind: SocketKind, blocks: Bool = true) -> Int32 {
+package func makeSocket(_ family: Int32, kind: SocketKind, blocks: Bool = true) -> Int32 {
     let descriptor = socket(family, kind.number | typeFlags(blocks: blocks), 0)
     if descriptor >= 0 { finishSocket(descriptor, blocks: blocks) }
     return descriptor

@@ -29,7 +29,7 @@ package struct BatchScript {
         commands.isEmpty || form == self.form && commands.count < Self.lengths.upperBound
     }
 
-    mutating func append(_ command: consuming Command, _ form: Form) {
+    mutating func append(_ command: consuming Command, form: Form) {
         self.form = form
         commands.append(command)
     }

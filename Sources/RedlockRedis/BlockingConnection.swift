@@ -53,9 +53,9 @@ package struct BlockingConnection: ~Copyable {
         } catch {
             throw .tls(error)
         }
-        let descriptor = try Self.dial(addresses, deadline)
+        let descriptor = try Self.dial(addresses, until: deadline)
         do throws(Failure) {
-            if let security { try Self.secure(descriptor, security, deadline) }
+            if let security { try Self.secure(descriptor, security: security, until: deadline) }
         } catch {
             _ = close(descriptor)
             throw error
@@ -78,23 +78,23 @@ package struct BlockingConnection: ~Copyable {
     }
 
     /// Sends bytes on a connection of its own, and returns the first byte of the answer; nil if there is none.
-    static func firstByte(from address: NodeAddress, to bytes: [UInt8], _ deadline: Int64) -> UInt8? {
+    static func firstByte(from address: NodeAddress, to bytes: [UInt8], until deadline: Int64) -> UInt8? {
         do throws(Failure) {
-            let descriptor = try dial(addresses(of: address), deadline)
+            let descriptor = try dial(addresses(of: address), until: deadline)
             defer { _ = close(descriptor) }
-            guard send(bytes, to: descriptor, deadline) == nil else { return nil }
+            guard send(bytes, to: descriptor, until: deadline) == nil else { return nil }
             var first: UInt8?
-            _ = unsafe try receive(from: descriptor, deadline) { first = unsafe $0.first }
+            _ = unsafe try receive(from: descriptor, until: deadline) { first = unsafe $0.first }
             return first
         } catch {
             return nil
         }
     }
 
-    private static func dial(_ addresses: [SocketAddress], _ deadline: Int64) throws(Failure) -> Int32 {
+    private static func dial(_ addresses: [SocketAddress], until deadline: Int64) throws(Failure) -> Int32 {
         var last = Failure.name("the host has no address")
         for address in addresses {
-            switch dial(address, deadline) {
+            switch dial(address, until: deadline) {
             case .success(let descriptor): return descriptor
             case .failure(let failure): last = failure
             }
@@ -103,7 +103,7 @@ package struct BlockingConnection: ~Copyable {
     }
 
     private static func secure(
-        _ descriptor: Int32, _ security: any TransportSecurity, _ deadline: Int64
+        _ descriptor: Int32, security: any TransportSecurity, until deadline: Int64
     ) throws(Failure) {
         while true {
             let isDone: Bool
@@ -114,9 +114,9 @@ package struct BlockingConnection: ~Copyable {
             }
             var bytes: [UInt8] = []
             security.takeOutput(into: &bytes)
-            if let failure = send(bytes, to: descriptor, deadline) { throw failure }
+            if let failure = send(bytes, to: descriptor, until: deadline) { throw failure }
             if isDone { return }
-            if unsafe try receive(from: descriptor, deadline, { unsafe security.receive($0) }) == 0 {
+            if unsafe try receive(from: descriptor, until: deadline, { unsafe security.receive($0) }) == 0 {
                 throw .ended("the node closed the connection during the TLS handshake")
             }
         }
@@ -129,13 +129,13 @@ package struct BlockingConnection: ~Copyable {
         _ = close(descriptor)
     }
 
-    private static func dial(_ address: SocketAddress, _ deadline: Int64) -> Result<Int32, Failure> {
+    private static func dial(_ address: SocketAddress, until deadline: Int64) -> Result<Int32, Failure> {
         let descriptor: Int32
         switch address.connectedSocket() {
         case .success(let socket): descriptor = socket
         case .failure(let error): return .failure(failure(error.number))
         }
-        guard wait(for: descriptor, POLLOUT, deadline) else {
+        guard wait(for: descriptor, events: POLLOUT, until: deadline) else {
             _ = close(descriptor)
             return .failure(.connectTimedOut)
         }
@@ -158,7 +158,7 @@ package struct BlockingConnection: ~Copyable {
     }
 
     /// Returns false if the deadline passes first.
-    private static func wait(for descriptor: Int32, _ events: Int32, _ deadline: Int64) -> Bool {
+    private static func wait(for descriptor: Int32, events: Int32, until deadline: Int64) -> Bool {
         while true {
             let left = deadline - BootClock.nanoseconds
             guard left > 0 else { return false }
@@ -201,7 +201,7 @@ extension BlockingConnection {
     }
 
     private func send(_ bytes: [UInt8]) -> Failure? {
-        guard let security else { return Self.send(bytes, to: descriptor, deadline) }
+        guard let security else { return Self.send(bytes, to: descriptor, until: deadline) }
         do throws(TLSFailure) {
             try security.write(bytes)
         } catch {
@@ -209,10 +209,10 @@ extension BlockingConnection {
         }
         var sealed: [UInt8] = []
         security.takeOutput(into: &sealed)
-        return Self.send(sealed, to: descriptor, deadline)
+        return Self.send(sealed, to: descriptor, until: deadline)
     }
 
-    private static func send(_ bytes: [UInt8], to descriptor: Int32, _ deadline: Int64) -> Failure? {
+    private static func send(_ bytes: [UInt8], to descriptor: Int32, until deadline: Int64) -> Failure? {
         var rest = bytes[...]
         while !rest.isEmpty {
             let sent = unsafe rest.withUnsafeBytes {
@@ -221,7 +221,7 @@ extension BlockingConnection {
             if sent >= 0 {
                 rest = rest.dropFirst(sent)
             } else if errno == EAGAIN {
-                guard wait(for: descriptor, POLLOUT, deadline) else { return .answerTimedOut }
+                guard wait(for: descriptor, events: POLLOUT, until: deadline) else { return .answerTimedOut }
             } else if errno != EINTR {
                 return .ended(describeError(errno))
             }
@@ -231,11 +231,11 @@ extension BlockingConnection {
 
     /// Waits for bytes and passes them to `body`. Returns their number, or zero at the end of the connection.
     private static func receive(
-        from descriptor: Int32, _ deadline: Int64, _ body: (UnsafeRawBufferPointer) -> Void
+        from descriptor: Int32, until deadline: Int64, _ body: (UnsafeRawBufferPointer) -> Void
     ) throws(Failure) -> Int {
         var buffer = [UInt8](repeating: 0, count: readBytes)
         while true {
-            guard wait(for: descriptor, POLLIN, deadline) else { throw .answerTimedOut }
+            guard wait(for: descriptor, events: POLLIN, until: deadline) else { throw .answerTimedOut }
             let count = unsafe recv(descriptor, &buffer, buffer.count, 0)
             if count > 0 {
                 unsafe buffer.withUnsafeBytes { unsafe body(UnsafeRawBufferPointer(rebasing: $0[..<count])) }
@@ -254,7 +254,7 @@ extension BlockingConnection {
             }
             if try readSealed() { continue }
             var failure: Failure?
-            let count = unsafe try Self.receive(from: descriptor, deadline) { bytes in
+            let count = unsafe try Self.receive(from: descriptor, until: deadline) { bytes in
                 if let security { unsafe security.receive(bytes) } else { failure = unsafe feed(bytes) }
             }
             if let failure { throw failure }

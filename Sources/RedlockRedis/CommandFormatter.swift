@@ -159,14 +159,14 @@ package struct CommandFormatter {
     private mutating func add(_ word: String) { add(word.utf8) }
 
     private mutating func add(_ bytes: some Collection<UInt8>) {
-        words.appendLine("$", bytes.count)
+        words.appendLine("$", number: bytes.count)
         words += bytes
         words.appendLineEnd()
         count += 1
     }
 
     private mutating func add(_ ownerID: OwnerID, label: [UInt8] = []) {
-        words.appendLine("$", OwnerID.digits + label.count)
+        words.appendLine("$", number: OwnerID.digits + label.count)
         ownerID.write(to: &words)
         words += label
         words.appendLineEnd()
@@ -179,14 +179,14 @@ package struct CommandFormatter {
     private func end() -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(words.count + 8)
-        bytes.appendLine("*", count)
+        bytes.appendLine("*", number: count)
         bytes += words
         return bytes
     }
 }
 
 extension [UInt8] {
-    fileprivate mutating func appendLine(_ mark: Unicode.Scalar, _ number: Int) {
+    fileprivate mutating func appendLine(_ mark: Unicode.Scalar, number: Int) {
         append(UInt8(ascii: mark))
         appendDigits(number)
         appendLineEnd()

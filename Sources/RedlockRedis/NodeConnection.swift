@@ -67,7 +67,7 @@ final class NodeConnection {
         socket.open(
             onReplies: { [self] reader throws(ReplyReader.ProtocolError) in
                 if let redirects { try redirects.read(reader) } else { receive(from: reader) }
-            }, onEnd: ended)
+            }, onEnd: handleEnd)
     }
 
     /// Closes the connection without an event.
@@ -130,7 +130,7 @@ extension NodeConnection {
     private func readHandshake(_ reply: Reply) {
         guard reply != .tooLong else {
             return socket.end(
-                "protocol error: a reply of more than \(ReplyReader.maximumReplyBytes) bytes", .turnedAway)
+                "protocol error: a reply of more than \(ReplyReader.maximumReplyBytes) bytes", kind: .turnedAway)
         }
         guard let command = opening?.unanswered.popFirst() else { return }
         if case .error(let text) = reply { readError(text, to: command) }
@@ -150,19 +150,19 @@ extension NodeConnection {
             }
             handler(.connected(handshake))
         } catch {
-            socket.end(error.reason, .notReady)
+            socket.end(error.reason, kind: .notReady)
         }
     }
 
     private func readError(_ text: String, to command: String) {
-        if Reply.error(text).turnsAway { return socket.end(text, .turnedAway) }
+        if Reply.error(text).turnsAway { return socket.end(text, kind: .turnedAway) }
         // Otherwise it would count as a server that denies INFO, and people would read of a quarantine.
         if text.hasPrefix("NOAUTH"), address.password == nil {
-            return socket.end("it needs a password, and its URL has none (NOAUTH)", .denied)
+            return socket.end("it needs a password, and its URL has none (NOAUTH)", kind: .denied)
         }
         let words = "\(command): \(address.withoutPasswords(text))"
         if command == "AUTH" || command == "SELECT" {
-            return socket.end(words, Reply.error(text).passingError == nil ? .denied : .turnedAway)
+            return socket.end(words, kind: Reply.error(text).passingError == nil ? .denied : .turnedAway)
         }
         // The name only helps people who read the list of connections. If it is refused, nothing is lost.
         // An error in reply to PING also shows that the node is alive. If it cannot serve locks, its votes will
@@ -207,10 +207,10 @@ extension NodeConnection {
         answers.empty()
         swap(&answers, &spare)
         guard let failure else { return }
-        socket.end(failure == .recordChanged ? failure.description : "protocol error: \(failure)", .turnedAway)
+        socket.end(failure == .recordChanged ? failure.description : "protocol error: \(failure)", kind: .turnedAway)
     }
 
-    private func ended(_ reason: String, _ kind: Outage) {
+    private func handleEnd(_ reason: String, _ kind: Outage) {
         redirects?.close(discardUnsent: true)
         guard let opening, socket.wasOpen, kind == .unreachable else {
             return handler(.closed(reason: reason, kind: kind))

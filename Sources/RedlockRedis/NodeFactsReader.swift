@@ -132,7 +132,7 @@ extension NodeFactsReader {
     }
 
     /// Finds a setting in the reply to CONFIG GET or HELLO, where names and values alternate.
-    package static func setting(_ name: String, _ words: [Reply]) -> String? {
+    package static func setting(_ name: String, words: [Reply]) -> String? {
         var index = 0
         while index + 1 < words.count {
             if words[index] == .text(name), case .text(let value) = words[index + 1] { return value }

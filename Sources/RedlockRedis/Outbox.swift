@@ -13,7 +13,7 @@ struct Outbox {
         /// The last commands, which are not in ``bytes`` yet.
         var batch = BatchScript()
 
-        mutating func append(_ words: [UInt8], _ operation: Command.Operation) {
+        mutating func append(_ words: [UInt8], operation: Command.Operation) {
             bytes += words
             expected.append(AnswerReader.Expectation(operation))
         }
@@ -24,7 +24,7 @@ struct Outbox {
                 bytes += formatter.format(batch.words)
                 expected.append(AnswerReader.Expectation(batch.commands[0].operation, count: batch.commands.count))
             } else {
-                for command in batch.commands { append(formatter.format(command), command.operation) }
+                for command in batch.commands { append(formatter.format(command), operation: command.operation) }
             }
             batch.removeAll()
         }
@@ -58,7 +58,7 @@ struct Outbox {
         }
         addClockQuestions()
         guard let form = BatchScript.Form(command) else { return addAlone(command, for: targets) }
-        addAlone(command, for: addToBatches(command, form, targets.subtracting(refusingBatches)))
+        addAlone(command, for: addToBatches(command, form: form, for: targets.subtracting(refusingBatches)))
         addAlone(command, for: targets.intersection(refusingBatches))
     }
 
@@ -71,24 +71,24 @@ struct Outbox {
 
     @inline(__always)
     private mutating func addAlone(_ command: borrowing Command, for targets: NodeSet) {
-        if !targets.isEmpty { add(formatter.format(command), command.operation, for: targets) }
+        if !targets.isEmpty { add(formatter.format(command), operation: command.operation, for: targets) }
     }
 
     /// Adds a command to the batch scripts of the streams that have only these nodes. Returns the other nodes. So the first command of a
     /// loop iteration is written at once, and a single caller pays nothing for batch scripts.
-    private mutating func addToBatches(_ command: borrowing Command, _ form: BatchScript.Form, _ targets: NodeSet)
+    private mutating func addToBatches(_ command: borrowing Command, form: BatchScript.Form, for targets: NodeSet)
         -> NodeSet
     {
         var others = targets
         for index in streams.indices where streams[index].nodes.subtracting(targets).isEmpty {
             if !streams[index].batch.takes(form) { streams[index].endBatch(&formatter) }
-            streams[index].batch.append(copy command, form)
+            streams[index].batch.append(copy command, form: form)
             others = others.subtracting(streams[index].nodes)
         }
         return others
     }
 
-    private mutating func add(_ words: [UInt8], _ operation: Command.Operation, for targets: NodeSet) {
+    private mutating func add(_ words: [UInt8], operation: Command.Operation, for targets: NodeSet) {
         var others = targets
         for index in streams.indices {
             let nodes = streams[index].nodes
@@ -102,11 +102,11 @@ struct Outbox {
                 streams[streams.count - 1].bytes += streams[index].bytes
                 streams[streams.count - 1].expected += streams[index].expected
             }
-            streams[index].append(words, operation)
+            streams[index].append(words, operation: operation)
         }
         guard !others.isEmpty else { return }
         begin(for: others)
-        streams[streams.count - 1].append(words, operation)
+        streams[streams.count - 1].append(words, operation: operation)
     }
 
     private mutating func begin(for nodes: NodeSet) {

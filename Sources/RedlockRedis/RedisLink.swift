@@ -24,7 +24,7 @@ final class RedisLink {
     private var handler: ((LinkEvent) -> Void)?
 
     init(
-        to address: NodeAddress, keys: KeySpace, _ known: KnownServers, for purpose: RedisLinks.Purpose,
+        to address: NodeAddress, keys: KeySpace, known: KnownServers, for purpose: RedisLinks.Purpose,
         connect: @escaping Connect
     ) {
         (self.address, self.keys, self.known, self.purpose, self.connect) = (
@@ -37,12 +37,12 @@ final class RedisLink {
         switch address.topology {
         case .sentinel(let name, _):
             let onSwitch = purpose == .locks ? switched : nil
-            find(by: SentinelLookup(of: name, at: address, known: known, onSwitch: onSwitch), keys)
+            find(by: SentinelLookup(of: name, at: address, known: known, onSwitch: onSwitch), keys: keys)
         case .single where !known.isCluster:
-            open(at: address, keys)
+            open(at: address, keys: keys)
         case .single, .cluster:
             let keys = keys.onCluster
-            find(by: ClusterLookup(of: keys, at: address, known: known), keys)
+            find(by: ClusterLookup(of: keys, at: address, known: known), keys: keys)
         }
     }
 
@@ -62,14 +62,14 @@ final class RedisLink {
         handler?(.closed(reason: failure.reason, kind: failure.kind))
     }
 
-    private func find(by lookup: any Lookup, _ keys: KeySpace) {
+    private func find(by lookup: any Lookup, keys: KeySpace) {
         self.lookup = lookup
-        guard known.admitsLookup() else { return fail(LinkFailure("its primary changes too often", .notReady)) }
+        guard known.admitsLookup() else { return fail(LinkFailure("its primary changes too often", kind: .notReady)) }
         lookup.start { [self] result in
             do throws(LinkFailure) {
                 let servers = try result.get()
                 self.servers = servers
-                open(at: servers.primary, keys)
+                open(at: servers.primary, keys: keys)
             } catch {
                 fail(error)
             }
@@ -78,15 +78,15 @@ final class RedisLink {
 
     private func switched(to primary: NodeAddress.Endpoint) {
         guard let servers, primary != servers.primary.endpoint else { return }
-        fail(LinkFailure("a Sentinel names \(primary) as the new primary", .notReady))
+        fail(LinkFailure("a Sentinel names \(primary) as the new primary", kind: .notReady))
     }
 
-    private func open(at server: NodeAddress, _ keys: KeySpace) {
+    private func open(at server: NodeAddress, keys: KeySpace) {
         let connection = connect(server, keys) { [self] event in
             switch event {
-            case .connected(let handshake): connected(handshake)
+            case .connected(let handshake): handleHandshake(handshake)
             case .closed(let reason, let kind):
-                fail(LinkFailure(servers == nil ? reason : "its primary \(server): \(reason)", kind))
+                fail(LinkFailure(servers == nil ? reason : "its primary \(server): \(reason)", kind: kind))
             case .complained, .answers, .pushes: handler?(event)
             }
         }
@@ -94,7 +94,7 @@ final class RedisLink {
         connection.open()
     }
 
-    private func connected(_ handshake: Handshake) {
+    private func handleHandshake(_ handshake: Handshake) {
         guard let connection, let handler else { return }
         if connection.isCluster, servers == nil {
             known.isCluster = true
@@ -106,7 +106,7 @@ final class RedisLink {
         {
             let reason =
                 "the Sentinel \(servers.informant) reaches fewer than half of the Sentinels, and its primary has lost a replica"
-            return fail(LinkFailure("\(reason); if the others are gone for good, run SENTINEL RESET", .notReady))
+            return fail(LinkFailure("\(reason); if the others are gone for good, run SENTINEL RESET", kind: .notReady))
         }
         guard connection.keys.isOnCluster, known.partitionCheck != .passed else {
             return handler(.connected(handshake))
@@ -124,15 +124,15 @@ final class RedisLink {
                 handler?(.connected(handshake))
             case .other(let reason):
                 known.partitionCheck = .due
-                fail(LinkFailure(reason, .turnedAway))
+                fail(LinkFailure(reason, kind: .turnedAway))
             }
         }
         guard let keeper = servers?.keeperOfCount, known.partitionCheck == .due || !hasRecord else {
-            return finish(.unknown(LinkFailure("no member serves the key \(Partition.countKey)", .notReady)))
+            return finish(.unknown(LinkFailure("no member serves the key \(Partition.countKey)", kind: .notReady)))
         }
         known.partitionCheck = .unanswered
         let questions = PartitionCheck.questions(keys, isReadOnly: purpose == .reading)
         partitionCheck = Query(questions, at: keeper, by: known.connectors)
-        partitionCheck?.start { finish(PartitionCheck.verdict($0, keys)) }
+        partitionCheck?.start { finish(PartitionCheck.verdict($0, keys: keys)) }
     }
 }

@@ -33,7 +33,7 @@ package final class RedisLinks: NodeLinks {
     ///   - knownServers: One for each node. Several sets of links may share them.
     ///   - checksRecord: Whether answers pass a ``RecordCheck``.
     package init(
-        to addresses: [NodeAddress], _ knownServers: [KnownServers], identity: ClientIdentity = .anonymous,
+        to addresses: [NodeAddress], knownServers: [KnownServers], identity: ClientIdentity = .anonymous,
         keys: KeySpace = KeySpace(), for purpose: Purpose = .locks, checksRecord: Bool = false
     ) {
         self.checksRecord = checksRecord
@@ -54,7 +54,7 @@ package final class RedisLinks: NodeLinks {
 
     package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
         let known = nodes[node].known
-        let link = RedisLink(to: nodes[node].address, keys: keys, known, for: purpose) {
+        let link = RedisLink(to: nodes[node].address, keys: keys, known: known, for: purpose) {
             [self] server, keys, handler in
             outbox.drop(node)
             if keys.isOnCluster { clusters.insert(node) }

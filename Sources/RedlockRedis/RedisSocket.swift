@@ -148,7 +148,7 @@ extension RedisSocket {
             self.descriptor = descriptor
             phase = .dialling(remaining: remaining)
             do throws(EventLoop.SystemError) {
-                watch = try loop.watch(descriptor, .readAndWrite) { [self] in ready(writable: $0) }
+                watch = try loop.watch(descriptor, interest: .readAndWrite) { [self] in ready(writable: $0) }
             } catch {
                 end(error.description)
             }
@@ -256,7 +256,7 @@ extension RedisSocket {
             unsafe try reader.feed(bytes)
             if let onReplies = handlers?.replies { try onReplies(reader) }
         } catch {
-            end("protocol error: \(error)", .turnedAway)
+            end("protocol error: \(error)", kind: .turnedAway)
         }
     }
 
@@ -272,16 +272,16 @@ extension RedisSocket {
 
     private func end(_ failure: TLSFailure) {
         guard failure.kind != .closed else { return end(failure.description) }
-        end("TLS: \(failure)", failure.kind == .other ? .turnedAway : .denied)
+        end("TLS: \(failure)", kind: failure.kind == .other ? .turnedAway : .denied)
     }
 
     /// Ends an attempt to connect that failed with this error number.
     private func end(_ number: Int32) {
-        end(describeError(number), number == ECONNREFUSED ? .refused : .unreachable)
+        end(describeError(number), kind: number == ECONNREFUSED ? .refused : .unreachable)
     }
 
     /// Ends the connection, and tells the owner why.
-    func end(_ reason: String, _ kind: Outage = .unreachable) {
+    func end(_ reason: String, kind: Outage = .unreachable) {
         guard !isClosed else { return }
         if descriptor >= 0 { shut() }
         (phase, output) = (.closed, [])

@@ -121,7 +121,7 @@ protocol ReplySource {
         bytesSinceReply = unsafe reader.pointee.len - reader.pointee.pos
         hasReplied = true
         defer { unsafe freeReplyObject(object) }
-        return unsafe Reply(object.assumingMemoryBound(to: redisReply.self).pointee, content)
+        return unsafe Reply(object.assumingMemoryBound(to: redisReply.self).pointee, content: content)
     }
 
     /// Skips the incomplete reply if it is one string. Anybody can put a long value into a key, and to read it must not end the
@@ -162,7 +162,7 @@ extension Reply {
     /// Longest word, in characters, that is dropped whole at the end of a shortened error.
     private static let longestWord = 60
 
-    fileprivate init(_ reply: redisReply, _ content: ReplyReader.Content) {
+    fileprivate init(_ reply: redisReply, content: ReplyReader.Content) {
         switch unsafe reply.type {
         case REDIS_REPLY_STATUS:
             // Every grant is an OK, which needs no escaping.
@@ -181,7 +181,7 @@ extension Reply {
                 ?? .list(
                     (0..<Int(reply.elements)).map { index in
                         guard let element = unsafe reply.element[index] else { return .null }
-                        return unsafe Reply(element.pointee, content)
+                        return unsafe Reply(element.pointee, content: content)
                     })
         default:
             self = .unexpected("a reply of an unknown type")

@@ -20,7 +20,7 @@ struct Cleaning {
     private var pauseEnd = Int64.min
 
     /// Counts a command that may add a row.
-    mutating func count(_ key: [UInt8]) {
+    mutating func recordWrite(_ key: [UInt8]) {
         // What a pause leaves is not made up for at once.
         takes = min(takes + 1, Self.pageRows)
         // A short process cleans one page only. The rows of its predecessors are near its own key, or before it.

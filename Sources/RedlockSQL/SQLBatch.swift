@@ -42,7 +42,7 @@ struct SQLBatch {
     }
 
     /// The transaction was committed.
-    mutating func succeeded(_ results: [SQLResult]) {
+    mutating func recordSuccess(_ results: [SQLResult]) {
         defer { plan() }
         var rest = zip(statements, results).flatMap { $0.split($1) }[...]
         var undecided: [Int] = []
@@ -64,7 +64,7 @@ struct SQLBatch {
     }
 
     /// The transaction was rolled back: nothing of it was done.
-    mutating func failed(_ failure: SQLFailure) {
+    mutating func recordFailure(_ failure: SQLFailure) {
         defer { plan() }
         joins = false
         if statements.contains(where: { if case .together = $0 { true } else { false } }) { return }

@@ -6,7 +6,7 @@ struct DialFailure: Error, Hashable {
     let reason: String
     let kind: Outage
 
-    init(_ reason: String, _ kind: Outage = .unreachable) { (self.reason, self.kind) = (reason, kind) }
+    init(_ reason: String, kind: Outage = .unreachable) { (self.reason, self.kind) = (reason, kind) }
 }
 
 /// Connects to one server on another thread: the client libraries block while they look up names and read files.

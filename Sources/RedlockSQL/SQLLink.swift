@@ -82,14 +82,14 @@ final class SQLLink {
     private func nextBatch() -> SQLBatch {
         let scripts = Array(queue.prefix(Self.commandsPerBatch))
         queue.removeFirst(scripts.count)
-        for script in scripts { if let key = script.newKey { cleaning.count(key) } }
+        for script in scripts { if let key = script.newKey { cleaning.recordWrite(key) } }
         return SQLBatch(scripts)
     }
 
     private func run(_ batch: SQLBatch) {
         var batch = batch
         // Commands that need no statement, or that have failed.
-        if batch.statements.isEmpty { batch.succeeded([]) }
+        if batch.statements.isEmpty { batch.recordSuccess([]) }
         if let answers = batch.result {
             phase = .idle
             return handler(.answers(answers))
@@ -107,23 +107,23 @@ final class SQLLink {
             connection.run([.facts])
         case (.committed(_, let server), _) where server != self.server ?? server:
             // Its answers must not count: nothing is known about that server.
-            end("a proxy has led the connection to another server", .unreachable)
+            end("a proxy has led the connection to another server", kind: .unreachable)
         case (.committed(let results, let server), .handshake):
             self.server = server
-            identified(Handshake(facts: results.last?.row ?? []))
+            handleHandshake(Handshake(facts: results.last?.row ?? []))
         case (.rolledBack(let failure), .handshake):
-            end(failure.reason, failure.outage)
+            end(failure.reason, kind: failure.outage)
         case (.committed(let results, _), .busy(var batch)):
-            batch.succeeded(results)
+            batch.recordSuccess(results)
             run(batch)
         case (.rolledBack(let failure), .busy(var batch)):
             // The table may have moved, and only a new connection finds it.
             if failure.scope == .server, let position = failure.statement,
                 batch.statements.dropFirst(position).first == .facts
             {
-                return end(failure.reason, failure.outage)
+                return end(failure.reason, kind: failure.outage)
             }
-            batch.failed(failure)
+            batch.recordFailure(failure)
             run(batch)
         case (.committed(let results, _), .cleaning):
             cleaning.end(at: results.first?.row.first.flatMap { $0 })
@@ -141,13 +141,13 @@ final class SQLLink {
         }
     }
 
-    private func identified(_ handshake: Handshake) {
-        if case .unfit(let reason) = handshake { return end(reason, .turnedAway) }
+    private func handleHandshake(_ handshake: Handshake) {
+        if case .unfit(let reason) = handshake { return end(reason, kind: .turnedAway) }
         phase = .idle
         handler(.connected(handshake))
     }
 
-    private func end(_ reason: String, _ kind: Outage) {
+    private func end(_ reason: String, kind: Outage) {
         close(discardUnsent: true)
         handler(.closed(reason: reason, kind: kind))
     }

@@ -30,13 +30,13 @@ extension SQLScript {
         }
         switch command.operation {
         case .verb(let verb):
-            self.init(verb, of: command, label)
+            self.init(verb, of: command, label: label)
             newKey = command.setsKey ? command.key : nil
             isRelease = command.isRelease
         case .requestHandOver: preconditionFailure("the store refuses it")
         case .write(let value, let milliseconds):
             let write = SQLStatement.write(key: command.key, value, milliseconds: milliseconds ?? Self.endlessTime)
-            self.init(command.key, [write]) { _ in .granted }
+            self.init(command.key, statements: [write]) { _ in .granted }
             newKey = command.key
         case .ask(.value): self = .holder(of: command.key)
         case .ask(.clock): self.init(statements: [.clock]) { .clock(microseconds: $0[0][0]) }
@@ -49,7 +49,7 @@ extension SQLScript {
         }
     }
 
-    private init(_ verb: Verb, of command: Command, _ label: String) {
+    private init(_ verb: Verb, of command: Command, label: String) {
         let (key, ownerID) = (command.key, command.ownerID)
         let state = SQLStatement.state(key: key)
         switch verb {
@@ -57,35 +57,42 @@ extension SQLScript {
             // Most keys are free, and one statement takes them. Only a refusal needs to know more.
             let take = SQLStatement.acquire(
                 key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: false)
-            self.init(key, [take]) { $0[0].isTaken ? .granted : .refused() }
-            sequel = { $0[0].isTaken ? nil : SQLScript(taking: key, ownerID, milliseconds, .plain, label) }
+            self.init(key, statements: [take]) { $0[0].isTaken ? .granted : .refused() }
+            sequel = {
+                $0[0].isTaken
+                    ? nil
+                    : SQLScript(
+                        taking: key, ownerID: ownerID, milliseconds: milliseconds, acquisition: .plain, label: label)
+            }
         case .acquire(let milliseconds, let take):
-            self.init(taking: key, ownerID, milliseconds, take, label)
+            self.init(taking: key, ownerID: ownerID, milliseconds: milliseconds, acquisition: take, label: label)
         case .raise(let number):
-            self.init(key, [.raise(key: key, ownerID: ownerID, number: number), state]) { results in
+            self.init(key, statements: [.raise(key: key, ownerID: ownerID, number: number), state]) { results in
                 guard let state = KeyState(results[1]) else { return .missing }
                 guard state.owner == ownerID else { return .refused() }
                 return results[0].changed > 0 ? .granted : .tooLow(state.number)
             }
         case .extend(let milliseconds):
-            self.init(extending: key, ownerID, milliseconds, after: [], without: .missing)
+            self.init(extending: key, ownerID: ownerID, milliseconds: milliseconds, after: [], without: .missing)
         case .repair(let milliseconds):
             let take = SQLStatement.acquire(
                 key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true)
-            self.init(extending: key, ownerID, milliseconds, after: [take], without: .refused())
+            self.init(extending: key, ownerID: ownerID, milliseconds: milliseconds, after: [take], without: .refused())
         case .release(.nothing):
             // While another process with the same ticket commits an extension, the key may look expired.
             let last: [SQLStatement] = command.isForeign ? [.clear(key: key, ownerID: ownerID)] : []
-            self.init(key, [.free(key: key, ownerID: ownerID)] + last) { $0[0].changed > 0 ? .released : .missing }
+            self.init(key, statements: [.free(key: key, ownerID: ownerID)] + last) {
+                $0[0].changed > 0 ? .released : .missing
+            }
         case .release(.lock(let milliseconds)):
-            self.init(key, [.shorten(key: key, ownerID: ownerID, milliseconds: milliseconds), state]) {
+            self.init(key, statements: [.shorten(key: key, ownerID: ownerID, milliseconds: milliseconds), state]) {
                 $0[0].changed > 0 ? .granted : KeyState($0[1]) == nil ? .missing : .refused()
             }
         }
     }
 
     private init(
-        taking key: [UInt8], _ ownerID: OwnerID, _ milliseconds: Int64, _ take: Verb.Acquisition, _ label: String
+        taking key: [UInt8], ownerID: OwnerID, milliseconds: Int64, acquisition take: Verb.Acquisition, label: String
     ) {
         var statements: [SQLStatement] = [
             .acquire(key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true)
@@ -93,7 +100,7 @@ extension SQLScript {
         if let number = take.proposedToken { statements.append(.raise(key: key, ownerID: ownerID, number: number)) }
         let last = statements.count
         statements.append(.state(key: key))
-        self.init(key, statements) { results in
+        self.init(key, statements: statements) { results in
             let state = KeyState(results[last])
             guard results[0].isTaken else {
                 guard take != .plain else { return .refused() }
@@ -105,7 +112,7 @@ extension SQLScript {
         }
         sequel = { results in
             guard !results[0].isTaken, KeyState(results[last]) == nil else { return nil }
-            return SQLScript(taking: key, ownerID, milliseconds, take, label)
+            return SQLScript(taking: key, ownerID: ownerID, milliseconds: milliseconds, acquisition: take, label: label)
         }
     }
 
@@ -114,7 +121,7 @@ extension SQLScript {
     ///
     /// - Parameter absent: The answer if there is no key.
     private init(
-        extending key: [UInt8], _ ownerID: OwnerID, _ milliseconds: Int64, after first: [SQLStatement],
+        extending key: [UInt8], ownerID: OwnerID, milliseconds: Int64, after first: [SQLStatement],
         without absent: Answer
     ) {
         let extend = SQLStatement.extend(key: key, ownerID: ownerID, milliseconds: milliseconds)
@@ -124,16 +131,19 @@ extension SQLScript {
             // MariaDB counts no row that lasts long enough already.
             return results[first.count].changed > 0 || state.milliseconds > milliseconds ? .granted : nil
         }
-        self.init(key, first + [extend, .state(key: key)]) {
+        self.init(key, statements: first + [extend, .state(key: key)]) {
             answer($0) ?? .failed(.other, "another process was extending the key")
         }
         sequel = {
-            answer($0) == nil ? SQLScript(extending: key, ownerID, milliseconds, after: first, without: absent) : nil
+            answer($0) == nil
+                ? SQLScript(extending: key, ownerID: ownerID, milliseconds: milliseconds, after: first, without: absent)
+                : nil
         }
     }
 
     private init(reading key: [UInt8], notifies: Bool) {
-        self.init(key, [.holder(key: key), .number(key: key)] + (notifies ? [.subscribers(key: key)] : [])) { results in
+        self.init(key, statements: [.holder(key: key), .number(key: key)] + (notifies ? [.subscribers(key: key)] : []))
+        { results in
             var report = Self.report(results[0])
             report.fencingNumber = results[1][0]
             report.subscribers = notifies ? Int(results[2][0] ?? 0) : nil
@@ -147,12 +157,14 @@ extension SQLScript {
         return KeyReport(stored: value.utf8, remaining: isEndless ? .forever : Nanoseconds(clampingMilliseconds: time))
     }
 
-    private init(_ key: [UInt8], _ statements: [SQLStatement], answer: @escaping @Sendable ([SQLResult]) -> Answer) {
+    private init(_ key: [UInt8], statements: [SQLStatement], answer: @escaping @Sendable ([SQLResult]) -> Answer) {
         self.init(key: key, statements: statements, answer: answer)
     }
 
     /// Reads only the holder of a key, and its remaining time.
-    static func holder(of key: [UInt8]) -> SQLScript { SQLScript(key, [.holder(key: key)]) { .key(report($0[0])) } }
+    static func holder(of key: [UInt8]) -> SQLScript {
+        SQLScript(key, statements: [.holder(key: key)]) { .key(report($0[0])) }
+    }
 
     static let facts = SQLScript(statements: [.facts]) { .identity(Handshake(facts: $0[0].row)) }
 

@@ -30,7 +30,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     private let loop: EventLoop
     /// The number of this client's label.
     private let client: UInt32
-    /// Two for each node, by ``index(_:_:)``.
+    /// Two for each node, by ``index(_:kind:)``.
     private var links: [Link?]
     /// Whether a request waits for its time.
     private var isAnyDelayed = false
@@ -48,7 +48,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         }
     }
 
-    private func index(_ node: Int, _ kind: Kind) -> Int { node * Kind.allCases.count + kind.rawValue }
+    private func index(_ node: Int, kind: Kind) -> Int { node * Kind.allCases.count + kind.rawValue }
 
     private var allNodes: Range<Int> { 0..<links.count / Kind.allCases.count }
 
@@ -63,23 +63,23 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     // MARK: Opening and closing
 
     func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
-        open(node, .commands, handler)
+        open(node, kind: .commands, handler)
     }
 
     func disconnect(_ node: Int, discardUnsent: Bool) {
-        links[index(node, .commands)] = nil
+        links[index(node, kind: .commands)] = nil
     }
 
     func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
-        open(node, .subscriptions, handler)
+        open(node, kind: .subscriptions, handler)
     }
 
     func stopListening(_ node: Int) {
-        links[index(node, .subscriptions)] = nil
+        links[index(node, kind: .subscriptions)] = nil
         unsubscribeAll(node)
     }
 
-    private func open(_ node: Int, _ kind: Kind, _ handler: @escaping (LinkEvent) -> Void) {
+    private func open(_ node: Int, kind: Kind, _ handler: @escaping (LinkEvent) -> Void) {
         let (isRunning, run, delay) = shared.state.withLock {
             ($0.nodes[node].isRunning, $0.nodes[node].run, $0.nodes[node].delay)
         }
@@ -87,7 +87,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         var link = Link(handler: handler, run: run)
         link.requests.append((.shakeHands, shared.time.nanoseconds + delay))
         isAnyDelayed = isAnyDelayed || delay > 0
-        links[index(node, kind)] = link
+        links[index(node, kind: kind)] = link
         touched.insert(node)
     }
 
@@ -95,16 +95,16 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
 
     func send(_ command: Command, to nodes: NodeSet) {
         let key = ResourceKey(bytes: command.key)
-        for node in nodes { add(.command(command, on: key), node, .commands) }
+        for node in nodes { add(.command(command, on: key), node: node, kind: .commands) }
     }
 
     func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
-        add(.subscribe(isWanted, channel: Channel.name(of: key)), node, .subscriptions)
+        add(.subscribe(isWanted, channel: Channel.name(of: key)), node: node, kind: .subscriptions)
     }
 
-    private func add(_ request: Request, _ node: Int, _ kind: Kind) {
-        guard links[index(node, kind)]?.isOpen == true else { return }
-        links[index(node, kind)]?.requests.append((request, .min))
+    private func add(_ request: Request, node: Int, kind: Kind) {
+        guard links[index(node, kind: kind)]?.isOpen == true else { return }
+        links[index(node, kind: kind)]?.requests.append((request, .min))
         touched.insert(node)
     }
 
@@ -114,10 +114,12 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
             touched = NodeSet()
             let now = shared.now
             // All nodes execute at once, and before any answers. So a test that has its lease finds the key on each of them.
-            let results = shared.state.withLock { state in nodes.map { execute($0, .commands, now, &state) } }
+            let results = shared.state.withLock { state in
+                nodes.map { execute($0, kind: .commands, at: now, state: &state) }
+            }
             for (node, result) in zip(nodes, results) {
-                deliver(result, node, .commands)
-                serve(node, .subscriptions, now)
+                deliver(result, node: node, kind: .commands)
+                serve(node, kind: .subscriptions, at: now)
             }
         }
     }
@@ -127,13 +129,13 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         // A node that hangs is not waited for: it calls when it runs again.
         let hanging = shared.state.withLock { $0.nodes.map(\.hangs) }
         let waiting = allNodes.filter { !hanging[$0] }
-            .flatMap { node in Kind.allCases.map { links[index(node, $0)] } }
+            .flatMap { node in Kind.allCases.map { links[index(node, kind: $0)] } }
             .compactMap { $0?.requests.first?.due }.filter { $0 > .min }
         isAnyDelayed = !waiting.isEmpty || hanging.contains(true)
         return waiting.min()
     }
 
-    func timer() {
+    func handleTimer() {
         for node in allNodes { serve(node) }
     }
 
@@ -145,12 +147,12 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
 
     private func serve(_ node: Int) {
         let now = shared.now
-        for kind in Kind.allCases { serve(node, kind, now) }
+        for kind in Kind.allCases { serve(node, kind: kind, at: now) }
     }
 
-    private func serve(_ node: Int, _ kind: Kind, _ now: InMemoryNodes.Moment) {
-        guard links[index(node, kind)] != nil else { return }
-        deliver(shared.state.withLock { execute(node, kind, now, &$0) }, node, kind)
+    private func serve(_ node: Int, kind: Kind, at now: InMemoryNodes.Moment) {
+        guard links[index(node, kind: kind)] != nil else { return }
+        deliver(shared.state.withLock { execute(node, kind: kind, at: now, state: &$0) }, node: node, kind: kind)
     }
 
     /// What a node has to say on one link.
@@ -164,10 +166,10 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     }
 
     /// Has the node execute what is due; nil if there is no link.
-    private func execute(_ node: Int, _ kind: Kind, _ now: InMemoryNodes.Moment, _ state: inout InMemoryNodes.State)
+    private func execute(_ node: Int, kind: Kind, at now: InMemoryNodes.Moment, state: inout InMemoryNodes.State)
         -> Output?
     {
-        let place = index(node, kind)
+        let place = index(node, kind: kind)
         guard links[place] != nil else { return nil }
         var output = Output(hasWaiters: !state.waiters.isEmpty)
         output.isOver = !state.nodes[node].isRunning || state.nodes[node].run != links[place]!.run
@@ -189,22 +191,22 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
             state.changes += 1
             switch requests[answered].request {
             case .shakeHands:
-                output.handshake = state.nodes[node].handshake(now, node, keepsKeys: shared.keepsKeys)
+                output.handshake = state.nodes[node].handshake(now, index: node, keepsKeys: shared.keepsKeys)
             case .command(let command, _) where command.operation == .ask(.identity):
                 output.answers.append(
-                    .identity(state.nodes[node].handshake(now, node, keepsKeys: shared.keepsKeys)))
+                    .identity(state.nodes[node].handshake(now, index: node, keepsKeys: shared.keepsKeys)))
             case .command(let command, let key):
                 var published: [(message: Channel.Message, name: [UInt8])] = []
-                let answer = state.nodes[node].execute(command, on: key, now, client: client) {
+                let answer = state.nodes[node].execute(command, on: key, at: now, client: client) {
                     published.append(($0, $1))
                 }
-                output.answers.append(command.verb == nil ? state.labelled(answer, key, node) : answer)
+                output.answers.append(command.verb == nil ? state.labelled(answer, key: key, node: node) : answer)
                 for (message, name) in published {
                     let listeners = state.nodes[node].subscribers[Channel.name(of: name)]?.compactMap(\.links) ?? []
                     if !listeners.isEmpty { output.messages.append((message, name, listeners)) }
                 }
             case .subscribe(let isWanted, let channel):
-                state.nodes[node].subscribe(isWanted, self, to: channel)
+                state.nodes[node].subscribe(isWanted, links: self, to: channel)
                 output.pushes.append(isWanted ? .subscribed : .unsubscribed)
             }
             answered += 1
@@ -214,13 +216,13 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         return output
     }
 
-    private func deliver(_ output: Output?, _ node: Int, _ kind: Kind) {
+    private func deliver(_ output: Output?, node: Int, kind: Kind) {
         guard let output else { return }
         defer { if output.hasWaiters { shared.checkWaiters() } }
-        if output.isOver { return end(node, kind) }
-        if let handshake = output.handshake { opened(node, kind, handshake) }
-        if !output.answers.isEmpty { links[index(node, kind)]?.handler(.answers(output.answers)) }
-        if !output.pushes.isEmpty { links[index(node, kind)]?.handler(.pushes(output.pushes)) }
+        if output.isOver { return end(node, kind: kind) }
+        if let handshake = output.handshake { handleHandshake(node, kind: kind, handshake: handshake) }
+        if !output.answers.isEmpty { links[index(node, kind: kind)]?.handler(.answers(output.answers)) }
+        if !output.pushes.isEmpty { links[index(node, kind: kind)]?.handler(.pushes(output.pushes)) }
         for (message, name, listeners) in output.messages {
             for listener in listeners {
                 listener.deliver(.message(message, key: name), from: node)
@@ -228,14 +230,14 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         }
     }
 
-    private func opened(_ node: Int, _ kind: Kind, _ handshake: Handshake) {
-        links[index(node, kind)]?.isOpen = true
-        links[index(node, kind)]?.handler(.connected(handshake))
+    private func handleHandshake(_ node: Int, kind: Kind, handshake: Handshake) {
+        links[index(node, kind: kind)]?.isOpen = true
+        links[index(node, kind: kind)]?.handler(.connected(handshake))
     }
 
-    private func end(_ node: Int, _ kind: Kind) {
-        guard let link = links[index(node, kind)] else { return }
-        links[index(node, kind)] = nil
+    private func end(_ node: Int, kind: Kind) {
+        guard let link = links[index(node, kind: kind)] else { return }
+        links[index(node, kind: kind)] = nil
         if kind == .subscriptions { unsubscribeAll(node) }
         link.handler(.closed(reason: "the node closed the connection", kind: .unreachable))
     }
@@ -243,7 +245,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     /// A message that somebody published; from any thread.
     private func deliver(_ push: Push, from node: Int) {
         loop.perform { [weak self] in
-            guard let self, let link = self.links[self.index(node, .subscriptions)], link.isOpen else { return }
+            guard let self, let link = self.links[self.index(node, kind: .subscriptions)], link.isOpen else { return }
             link.handler(.pushes([push]))
         }
     }
@@ -251,7 +253,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     private func unsubscribeAll(_ node: Int) {
         shared.state.withLock { state in
             for channel in state.nodes[node].subscribers.keys {
-                state.nodes[node].subscribe(false, self, to: channel)
+                state.nodes[node].subscribe(false, links: self, to: channel)
             }
         }
     }
@@ -266,7 +268,7 @@ extension InMemoryNodes.State {
     }
 
     /// The value of a key as a server stores it: the owner ID and the label.
-    func labelled(_ answer: Answer, _ key: ResourceKey, _ node: Int) -> Answer {
+    func labelled(_ answer: Answer, key: ResourceKey, node: Int) -> Answer {
         guard case .key(var report) = answer else { return answer }
         let label = labels[nodes[node].client(of: key)]
         switch report.value {
@@ -282,7 +284,7 @@ extension InMemoryNodes.State {
 
 extension InMemoryNodes.Node {
     /// Adds or removes a subscriber. Links that are gone are removed too.
-    mutating func subscribe(_ isWanted: Bool, _ links: InMemoryLinks, to channel: [UInt8]) {
+    mutating func subscribe(_ isWanted: Bool, links: InMemoryLinks, to channel: [UInt8]) {
         subscribers[channel]?.removeAll { $0.links == nil || $0.links === links }
         if isWanted { subscribers[channel, default: []].append(InMemoryNodes.WeakLinks(links: links)) }
         if subscribers[channel]?.isEmpty == true { subscribers[channel] = nil }

@@ -89,7 +89,7 @@ extension InMemoryNodes {
         let now = self.now
         return state.withLock { state in
             state.nodes.map { node -> Key? in
-                guard let resource = node.resources[key], let entry = node.live(resource, now) else { return nil }
+                guard let resource = node.resources[key], let entry = node.live(resource, at: now) else { return nil }
                 let left = entry.expiresAt * 1_000_000 - now.wall - node.clockLead
                 return Key(ownerID: entry.ownerID.description, remaining: .nanoseconds(left))
             }
@@ -185,7 +185,9 @@ extension InMemoryNodes {
         let key = key.lockResource
         let ownerID = Self.newOwnerID()
         change { state, now in
-            for node in state.nodes.indices { state.nodes[node].occupy(key.bytes, ownerID, for: time, now) }
+            for node in state.nodes.indices {
+                state.nodes[node].occupy(key.bytes, ownerID: ownerID, for: time, at: now)
+            }
         }
         return ownerID.description
     }
@@ -210,7 +212,7 @@ extension InMemoryNode {
     public func occupy(_ key: some ResourceConvertible, for time: Duration) -> String {
         let key = key.lockResource
         let ownerID = InMemoryNodes.newOwnerID()
-        nodes.change(index) { node, now in node.occupy(key.bytes, ownerID, for: time, now) }
+        nodes.change(index) { node, now in node.occupy(key.bytes, ownerID: ownerID, for: time, at: now) }
         return ownerID.description
     }
 }
@@ -219,15 +221,15 @@ extension InMemoryNodes.Node {
     fileprivate mutating func delete(_ key: ResourceKey) {
         guard let resource = resources[key] else { return }
         stored.forget(resource)
-        tidy(resource, key)
+        tidy(resource, key: key)
     }
 
     fileprivate mutating func occupy(
-        _ key: [UInt8], _ ownerID: OwnerID, for time: Duration, _ now: InMemoryNodes.Moment
+        _ key: [UInt8], ownerID: OwnerID, for time: Duration, at now: InMemoryNodes.Moment
     ) {
         let milliseconds = Nanoseconds(time.limitedNanoseconds).millisecondsRoundedUp
         let command = Command(.verb(.acquire(milliseconds: milliseconds)), key: key, ownerID: ownerID)
-        _ = execute(command, on: ResourceKey(bytes: key), now)
+        _ = execute(command, on: ResourceKey(bytes: key), at: now)
     }
 }
 
@@ -244,7 +246,7 @@ extension InMemoryNode {
     /// The number of locks that are there.
     package var keyCount: Int {
         let now = nodes.now
-        return read { node in node.resources.values.count { node.live($0, now) != nil } }
+        return read { node in node.resources.values.count { node.live($0, at: now) != nil } }
     }
 
     /// The number of links that are subscribed to the channel of a key.
@@ -382,7 +384,7 @@ extension InMemoryNodes {
 // MARK: - A node's work
 
 extension InMemoryNodes.Node {
-    func live(_ resource: Int, _ now: InMemoryNodes.Moment) -> StoredKeys.Entry? {
+    func live(_ resource: Int, at now: InMemoryNodes.Moment) -> StoredKeys.Entry? {
         stored.live(resource, at: now.wall + clockLead)
     }
 
@@ -400,7 +402,7 @@ extension InMemoryNodes.Node {
         free = []
     }
 
-    func handshake(_ now: InMemoryNodes.Moment, _ index: Int, keepsKeys: Bool) -> Handshake {
+    func handshake(_ now: InMemoryNodes.Moment, index: Int, keepsKeys: Bool) -> Handshake {
         let (name, clock) = ("memory-\(index + 1)", Nanoseconds(now.wall + clockLead))
         var facts = NodeFacts(
             name: name, incarnation: keepsKeys ? name : "\(name).\(run)", clock: clock, record: stored.record)
@@ -416,7 +418,7 @@ extension InMemoryNodes.Node {
     ///   - client: The number of the client's label.
     ///   - publish: Gets each message with the name that it is about, if the node has subscribers.
     mutating func execute(
-        _ command: Command, on key: ResourceKey, _ now: InMemoryNodes.Moment, client: UInt32 = 0,
+        _ command: Command, on key: ResourceKey, at now: InMemoryNodes.Moment, client: UInt32 = 0,
         publish: (Channel.Message, [UInt8]) -> Void = { _, _ in }
     ) -> Answer {
         let (origin, reading) = (StoredKeys.Origin(connection: client), now.wall + clockLead)
@@ -432,7 +434,7 @@ extension InMemoryNodes.Node {
             let answer = stored.execute(command, on: resource, origin: origin, subscribers: listening, at: reading)
                 .answer
             if !subscribers.isEmpty { for (_, message) in stored.published { publish(message, command.key) } }
-            tidy(resource, key)
+            tidy(resource, key: key)
             return answer
         }
         let names = command.names
@@ -440,7 +442,7 @@ extension InMemoryNodes.Node {
         let answer = stored.execute(command, on: resources, origin: origin, at: reading).answer
         for (name, resource) in zip(names, resources) {
             for (about, message) in stored.published where about == resource { publish(message, name) }
-            tidy(resource, ResourceKey(bytes: name))
+            tidy(resource, key: ResourceKey(bytes: name))
         }
         return answer
     }
@@ -466,7 +468,7 @@ extension InMemoryNodes.Node {
     }
 
     /// A resource without key, number and wait queue is forgotten.
-    mutating func tidy(_ resource: Int, _ key: ResourceKey) {
+    mutating func tidy(_ resource: Int, key: ResourceKey) {
         guard stored.keys[resource] == nil, stored.numbers[resource] == 0, stored.queues[resource].entries.isEmpty
         else {
             return

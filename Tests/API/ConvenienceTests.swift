@@ -15,10 +15,10 @@ struct ConvenienceTests {
         let redlock = try Redlock(nodes: InMemoryNodes(3), configuration: configuration)
         var wait = redlock.wait(upTo: .seconds(3_000))
         let first = try await redlock.acquire("r", ttl: .seconds(60), &wait, renewal: .off)
-        try await redlock.giveUp(first, &wait)
+        try await redlock.giveUp(first, wait: &wait)
         let second = try await redlock.acquire("r", ttl: .seconds(60), &wait, renewal: .off)
         do throws(RedlockError) {
-            try await redlock.giveUp(second, &wait)
+            try await redlock.giveUp(second, wait: &wait)
             Issue.record("a third attempt is allowed")
         } catch {
             #expect(error.code == .expired)

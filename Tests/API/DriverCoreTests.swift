@@ -19,7 +19,7 @@ import Testing
         var directives: [Directive] = []
         core.add(.timer())
         #expect(core.begin(clock, into: &directives))
-        defer { #expect(!core.goOn(clock, into: &directives)) }
+        defer { #expect(!core.handleRemaining(clock, into: &directives)) }
         return directives.capacity
     }
 
@@ -34,7 +34,7 @@ import Testing
         #expect(core.begin(clock, into: &directives))
         let (deadline, decided) = (core.engine.nextDeadline, clock.now())
         while clock.now() - decided < Limits.lateWrite {}
-        core.wrote(clock)
+        core.recordWrite(clock)
         #expect(core.engine.nextDeadline >= deadline + Limits.lateWrite)
     }
 
@@ -47,7 +47,7 @@ import Testing
             addAcquires(count, to: &core, clock)
             #expect(core.begin(clock, into: &directives))
             #expect(directives.count >= count)
-            #expect(!core.goOn(clock, into: &directives))
+            #expect(!core.handleRemaining(clock, into: &directives))
             #expect(directives.isEmpty)
             #expect((room(&core, clock) >= 100) == isKept)
             // Events use two arrays in turn.
@@ -70,9 +70,9 @@ import Testing
         addAcquires(1, to: &core, clock)
         #expect(!core.begin(clock, into: &none))
         #expect(none.isEmpty)
-        #expect(core.goOn(clock, into: &directives))
+        #expect(core.handleRemaining(clock, into: &directives))
         #expect(!directives.isEmpty)
-        #expect(!core.goOn(clock, into: &directives))
+        #expect(!core.handleRemaining(clock, into: &directives))
         #expect(!core.begin(clock, into: &directives), "there is nothing left")
     }
 }

@@ -12,8 +12,8 @@ import Testing
     func caller(isLost: Bool) async {
         await Suspension.wait { caller in
             #expect(state.beginRelease(of: caller) == .begun)
-            if isLost { state.lost(loss) }
-            let returned = [state.released(), state.released()].map { $0 != nil }
+            if isLost { state.recordLoss(loss) }
+            let returned = [state.recordRelease(), state.recordRelease()].map { $0 != nil }
             #expect(returned == [true, false])
             #expect(state.withLock { $0.loss } == (isLost ? loss : nil))
             caller.resumeHere()
@@ -25,8 +25,8 @@ import Testing
         let called = Locked<[Int]>([])
         let ids = (0..<100).map { number in state.onLoss { _ in called.withLock { $0.append(number) } } }
         for id in ids.suffix(50) { state.removeLossHandler(id) }
-        state.lost(loss)
-        _ = state.released()
+        state.recordLoss(loss)
+        _ = state.recordRelease()
         #expect(called.withLock { $0 } == Array(0..<50))
     }
 }

@@ -11,18 +11,18 @@ enum BenchCommand {
 
     private static let options: [Option] =
         [
-            .init("node", .text("URL"), "a node's URL; repeat for each node "),
+            .init("node", value: .text("URL"), help: "a node's URL; repeat for each node "),
             .init(
-                "case", .choice("NAME", cases),
-                "what to measure; repeatable (all)"),
-            .init("tls", "also measure TLS, on servers that the bench starts"),
-            .init("rounds", .text("N"), "number of rounds; the results are medians (3)"),
-            .init("time", .text("TIME"), "length of each measurement (1s)"),
-            .init("callers", .text("LIST"), "numbers of concurrent tasks (1,16,64,256)"),
-            .init("contenders", .text("N"), "clients of one lock, in the case contended (8)"),
-            .init("leases", .text("N"), "locks in the cases memory, leases and burst (100000)"),
-            .init("quick", "one short round, to check that it works"),
-            .init("json", "print the report as JSON"),
+                "case", value: .choice("NAME", cases),
+                help: "what to measure; repeatable (all)"),
+            .init("tls", help: "also measure TLS, on servers that the bench starts"),
+            .init("rounds", value: .text("N"), help: "number of rounds; the results are medians (3)"),
+            .init("time", value: .text("TIME"), help: "length of each measurement (1s)"),
+            .init("callers", value: .text("LIST"), help: "numbers of concurrent tasks (1,16,64,256)"),
+            .init("contenders", value: .text("N"), help: "clients of one lock, in the case contended (8)"),
+            .init("leases", value: .text("N"), help: "locks in the cases memory, leases and burst (100000)"),
+            .init("quick", help: "one short round, to check that it works"),
+            .init("json", help: "print the report as JSON"),
         ]
 
     static func main() async throws {
@@ -38,7 +38,8 @@ enum BenchCommand {
                 On your nodes, its keys begin with redlock-bench: and are released.
                 """,
             run: { try await run(BenchArguments($0)) })
-        let program = Program("redlock-bench", summary: bench.summary, version: version, notes: "", [bench])
+        let program = Program(
+            "redlock-bench", summary: bench.summary, version: version, notes: "", subcommands: [bench])
         let isNamed = ["run", "help"].map { [UInt8]($0.utf8) }.contains(words.first ?? [])
         let code = try await program.run(isNamed ? words : [[UInt8](bench.name.utf8)] + words)
         Console.flush()

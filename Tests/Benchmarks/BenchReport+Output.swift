@@ -194,51 +194,51 @@ extension BenchReport {
 
     var json: String {
         var object = JSONObject()
-        object.add("schema", Self.schema)
-        object.add("version", Self.schemaVersion)
-        object.add("redlock", version)
-        object.add("nodes", nodes)
-        object.add("own_nodes", ownNodes ? 1 : 0)
-        object.add("rounds", rounds)
-        object.add("seconds", seconds)
-        object.add("loads", rows.map(\.json))
-        if !singles.isEmpty { object.add("single", singles.map(\.json)) }
-        object.add("contended", contended.map(\.json))
-        if !kinds.isEmpty { object.add("kinds", kinds.map(\.json)) }
-        if !holders.isEmpty { object.add("holders", holders.map(\.json)) }
+        object.add("schema", value: Self.schema)
+        object.add("version", value: Self.schemaVersion)
+        object.add("redlock", value: version)
+        object.add("nodes", value: nodes)
+        object.add("own_nodes", value: ownNodes ? 1 : 0)
+        object.add("rounds", value: rounds)
+        object.add("seconds", value: seconds)
+        object.add("loads", values: rows.map(\.json))
+        if !singles.isEmpty { object.add("single", values: singles.map(\.json)) }
+        object.add("contended", values: contended.map(\.json))
+        if !kinds.isEmpty { object.add("kinds", values: kinds.map(\.json)) }
+        if !holders.isEmpty { object.add("holders", values: holders.map(\.json)) }
         if let shards {
             var figures = JSONObject()
-            figures.add("least_share", shards.shares.min() ?? 0)
-            figures.add("largest_share", shards.shares.max() ?? 0)
-            figures.add("cycle_p50_us", shards.cycle)
-            figures.add("cycle_single_p50_us", shards.cycleOnSingleServer)
-            figures.add("server_cpu_us", shards.serverCPU)
-            figures.add("server_bytes_per_lease", shards.serverBytesPerLease)
-            object.add("shards", figures)
+            figures.add("least_share", value: shards.shares.min() ?? 0)
+            figures.add("largest_share", value: shards.shares.max() ?? 0)
+            figures.add("cycle_p50_us", value: shards.cycle)
+            figures.add("cycle_single_p50_us", value: shards.cycleOnSingleServer)
+            figures.add("server_cpu_us", value: shards.serverCPU)
+            figures.add("server_bytes_per_lease", value: shards.serverBytesPerLease)
+            object.add("shards", value: figures)
         }
         if let fencing {
             var figures = JSONObject()
-            figures.add("grants_alone", fencing.alone.grants)
-            figures.add("raises_alone", fencing.alone.raises)
-            figures.add("contenders", fencing.contenders)
-            figures.add("grants_contended", fencing.contended.grants)
-            figures.add("raises_contended", fencing.contended.raises)
-            figures.add("cycle_p50_us", fencing.cycleWith)
-            figures.add("cycle_without_p50_us", fencing.cycleWithout)
-            object.add("fencing", figures)
+            figures.add("grants_alone", value: fencing.alone.grants)
+            figures.add("raises_alone", value: fencing.alone.raises)
+            figures.add("contenders", value: fencing.contenders)
+            figures.add("grants_contended", value: fencing.contended.grants)
+            figures.add("raises_contended", value: fencing.contended.raises)
+            figures.add("cycle_p50_us", value: fencing.cycleWith)
+            figures.add("cycle_without_p50_us", value: fencing.cycleWithout)
+            object.add("fencing", value: figures)
         }
         if let memory {
             var figures = JSONObject()
-            figures.add("count", memory.count)
-            figures.add("bytes_per_lease", memory.bytesPerLease)
-            figures.add("bytes_per_waiter", memory.bytesPerWaiter)
-            figures.add("bytes_per_bare_task", memory.bytesPerTask)
-            figures.add("cancel_us", memory.cancelMicroseconds)
-            object.add("memory", figures)
+            figures.add("count", value: memory.count)
+            figures.add("bytes_per_lease", value: memory.bytesPerLease)
+            figures.add("bytes_per_waiter", value: memory.bytesPerWaiter)
+            figures.add("bytes_per_bare_task", value: memory.bytesPerTask)
+            figures.add("cancel_us", value: memory.cancelMicroseconds)
+            object.add("memory", value: figures)
         }
-        if let leases { object.add("leases", leases.json) }
-        if let burst { object.add("burst", burst.json) }
-        if !overload.isEmpty { object.add("overload", overload.map(\.json)) }
+        if let leases { object.add("leases", value: leases.json) }
+        if let burst { object.add("burst", value: burst.json) }
+        if !overload.isEmpty { object.add("overload", values: overload.map(\.json)) }
         return object.text
     }
 }
@@ -246,11 +246,11 @@ extension BenchReport {
 extension Crowd.Leases {
     fileprivate var json: JSONObject {
         var object = JSONObject()
-        object.add("count", count)
-        object.add("seconds", seconds)
-        object.add("lost", lost)
-        if let firstLoss { object.add("first_loss", firstLoss) }
-        object.add("processor_share", processorShare)
+        object.add("count", value: count)
+        object.add("seconds", value: seconds)
+        object.add("lost", value: lost)
+        if let firstLoss { object.add("first_loss", value: firstLoss) }
+        object.add("processor_share", value: processorShare)
         return object
     }
 }
@@ -258,11 +258,11 @@ extension Crowd.Leases {
 extension Overload.Step {
     fileprivate var json: JSONObject {
         var object = JSONObject()
-        object.add("factor", factor)
-        object.add("offered_per_second", offered)
-        object.add("granted_per_second", granted)
-        object.add("refused", refused)
-        object.add("refusal_median_us", refusalMilliseconds * 1_000)
+        object.add("factor", value: factor)
+        object.add("offered_per_second", value: offered)
+        object.add("granted_per_second", value: granted)
+        object.add("refused", value: refused)
+        object.add("refusal_median_us", value: refusalMilliseconds * 1_000)
         return object
     }
 }
@@ -270,9 +270,9 @@ extension Overload.Step {
 extension Crowd.Burst {
     fileprivate var json: JSONObject {
         var object = JSONObject()
-        object.add("count", count)
-        object.add("seconds", seconds)
-        object.add("refused", refused)
+        object.add("count", value: count)
+        object.add("seconds", value: seconds)
+        object.add("refused", value: refused)
         return object
     }
 }
@@ -280,23 +280,23 @@ extension Crowd.Burst {
 extension BenchReport.Row {
     fileprivate var json: JSONObject {
         var object = JSONObject()
-        object.add("case", benchCase.rawValue)
-        object.add("callers", callers)
-        object.add("library", library.json)
-        object.add("baseline", baseline.json)
-        if let healthy { object.add("healthy", healthy.json) }
-        object.add("to_baseline", ratios.json)
+        object.add("case", value: benchCase.rawValue)
+        object.add("callers", value: callers)
+        object.add("library", value: library.json)
+        object.add("baseline", value: baseline.json)
+        if let healthy { object.add("healthy", value: healthy.json) }
+        object.add("to_baseline", value: ratios.json)
         if let tasks {
-            object.add("task_baseline", tasks.figures.json)
-            object.add("to_task_baseline", tasks.ratios.json)
+            object.add("task_baseline", value: tasks.figures.json)
+            object.add("to_task_baseline", value: tasks.ratios.json)
         }
         if let hiredis {
-            object.add("hiredis", hiredis.figures.json)
-            object.add("to_hiredis", hiredis.ratios.json)
+            object.add("hiredis", value: hiredis.figures.json)
+            object.add("to_hiredis", value: hiredis.ratios.json)
         }
         if let secure {
-            object.add("tls", secure.figures.json)
-            object.add("tls_to_plain", secure.ratios.json)
+            object.add("tls", value: secure.figures.json)
+            object.add("tls_to_plain", value: secure.ratios.json)
         }
         return object
     }
@@ -305,10 +305,10 @@ extension BenchReport.Row {
 extension BenchReport.Single {
     fileprivate var json: JSONObject {
         var object = JSONObject()
-        object.add("node", node)
-        object.add("store", store)
-        object.add("callers", callers)
-        object.add("library", figures.json)
+        object.add("node", value: node)
+        object.add("store", value: store)
+        object.add("callers", value: callers)
+        object.add("library", value: figures.json)
         return object
     }
 }
@@ -316,10 +316,10 @@ extension BenchReport.Single {
 extension BenchReport.Kind {
     fileprivate var json: JSONObject {
         var object = JSONObject()
-        object.add("kind", kind.rawValue)
-        object.add("callers", callers)
-        object.add("library", figures.json)
-        object.add("to_exclusive", ratios.json)
+        object.add("kind", value: kind.rawValue)
+        object.add("callers", value: callers)
+        object.add("library", value: figures.json)
+        object.add("to_exclusive", value: ratios.json)
         return object
     }
 }
@@ -327,11 +327,11 @@ extension BenchReport.Kind {
 extension BenchReport.Ratios {
     fileprivate var json: JSONObject {
         var object = JSONObject()
-        object.add("p50", latency)
-        object.add("acquire_p50", acquireLatency)
-        object.add("cycles_per_second", throughput)
-        if let cpu { object.add("cpu_per_cycle", cpu) }
-        if let toHealthy { object.add("p50_to_healthy", toHealthy) }
+        object.add("p50", value: latency)
+        object.add("acquire_p50", value: acquireLatency)
+        object.add("cycles_per_second", value: throughput)
+        if let cpu { object.add("cpu_per_cycle", value: cpu) }
+        if let toHealthy { object.add("p50_to_healthy", value: toHealthy) }
         return object
     }
 }
@@ -339,13 +339,13 @@ extension BenchReport.Ratios {
 extension Figures {
     fileprivate var json: JSONObject {
         var object = JSONObject()
-        object.add("cycles", cycles)
-        object.add("cycles_per_second", cyclesPerSecond)
-        object.add("p50_us", median)
-        object.add("p99_us", p99)
-        object.add("p999_us", p999)
-        object.add("acquire_p50_us", acquireMedian)
-        if let cpuPerCycle { object.add("cpu_us_per_cycle", cpuPerCycle) }
+        object.add("cycles", value: cycles)
+        object.add("cycles_per_second", value: cyclesPerSecond)
+        object.add("p50_us", value: median)
+        object.add("p99_us", value: p99)
+        object.add("p999_us", value: p999)
+        object.add("acquire_p50_us", value: acquireMedian)
+        if let cpuPerCycle { object.add("cpu_us_per_cycle", value: cpuPerCycle) }
         return object
     }
 }
@@ -353,19 +353,19 @@ extension Figures {
 extension BenchReport.Contended {
     fileprivate var json: JSONObject {
         var object = JSONObject()
-        object.add("contenders_in", figures.place.rawValue)
-        object.add("contenders", figures.contenders)
-        object.add("acquisitions", figures.acquisitions)
-        object.add("handoffs", figures.changes)
-        object.add("handoffs_per_second", figures.handoffsPerSecond)
-        object.add("release_to_grant_p50_us", figures.releaseToGrantMedian)
-        object.add("release_to_grant_p99_us", figures.releaseToGrantP99)
-        object.add("release_to_grant_in_cycles", releaseToGrantInCycles)
-        object.add("uncontended_cycle_p50_us", uncontendedCycle)
-        object.add("fairness_jain", figures.fairness)
-        object.add("in_order", figures.inOrder)
-        object.add("commands_per_acquisition", figures.commandsPerAcquisition)
-        object.add("commands_to_uncontended", commandsToUncontended)
+        object.add("contenders_in", value: figures.place.rawValue)
+        object.add("contenders", value: figures.contenders)
+        object.add("acquisitions", value: figures.acquisitions)
+        object.add("handoffs", value: figures.changes)
+        object.add("handoffs_per_second", value: figures.handoffsPerSecond)
+        object.add("release_to_grant_p50_us", value: figures.releaseToGrantMedian)
+        object.add("release_to_grant_p99_us", value: figures.releaseToGrantP99)
+        object.add("release_to_grant_in_cycles", value: releaseToGrantInCycles)
+        object.add("uncontended_cycle_p50_us", value: uncontendedCycle)
+        object.add("fairness_jain", value: figures.fairness)
+        object.add("in_order", value: figures.inOrder)
+        object.add("commands_per_acquisition", value: figures.commandsPerAcquisition)
+        object.add("commands_to_uncontended", value: commandsToUncontended)
         return object
     }
 }

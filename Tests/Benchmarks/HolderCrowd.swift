@@ -73,10 +73,10 @@ private struct OneMore: Locking {
 extension HolderCrowd.Row {
     var json: JSONObject {
         var object = JSONObject()
-        object.add("kind", kind.rawValue)
-        object.add("beside", beside)
-        object.add("p50_us", median)
-        object.add("to_one", ratio)
+        object.add("kind", value: kind.rawValue)
+        object.add("beside", value: beside)
+        object.add("p50_us", value: median)
+        object.add("to_one", value: ratio)
         return object
     }
 }

@@ -4,11 +4,14 @@ import Testing
 @Suite("Arguments")
 struct ArgumentsTests {
     private static let options = [
-        Option("seeds", .text("N"), "how many"), Option("seed", .text("N"), "which"),
-        Option("profile", .choice("PROFILE", ["calm", "wild"]), "how it is"), Option("wait", .text("TIME"), "how long"),
-        Option("json", "as JSON"), Option("output", short: "o", .output("FILE"), "where to"), Option.help,
-        Option("verbose", short: "v", "all of it"), Option("prefix", short: "p", .bytes("TEXT"), "before names"),
-        Option.missing("shared", short: "s", "write --profile calm"),
+        Option("seeds", value: .text("N"), help: "how many"), Option("seed", value: .text("N"), help: "which"),
+        Option("profile", value: .choice("PROFILE", ["calm", "wild"]), help: "how it is"),
+        Option("wait", value: .text("TIME"), help: "how long"),
+        Option("json", help: "as JSON"), Option("output", short: "o", value: .output("FILE"), help: "where to"),
+        Option.help,
+        Option("verbose", short: "v", help: "all of it"),
+        Option("prefix", short: "p", value: .bytes("TEXT"), help: "before names"),
+        Option.missing("shared", short: "s", replacement: "write --profile calm"),
     ]
 
     private static func arguments(_ line: String, _ order: Arguments.Order = .mixed) throws(UsageError) -> Arguments {

@@ -246,7 +246,8 @@ struct FindingTests {
         answers.info = []
         answers.permissions = [reply]
         answers.clock = []
-        let report = NodeReport(node: "a:1", host: nil, outcome: .success(ServerReport(answers, Parameters(nodes: 1))))
+        let report = NodeReport(
+            node: "a:1", host: nil, outcome: .success(ServerReport(answers, parameters: Parameters(nodes: 1))))
         #expect(Diagnosis([report], Expectations()).findings.isEmpty == false)
     }
 
@@ -261,7 +262,7 @@ struct FindingTests {
             (.speaksTLS, .tlsNeeded),
         ])
     func unreachable(_ failure: ProbeFailure, _ code: Finding.Code) {
-        let finding = NodeFindings.unreachable(failure, Expectations())
+        let finding = NodeFindings.unreachable(failure, expected: Expectations())
         #expect(finding.code == code)
         #expect(finding.costsVote && finding.severity == .problem)
     }

@@ -20,7 +20,7 @@ struct NumberFindingTests {
             }
             return NodeReport(node: "\(index)", host: nil, outcome: .success(server))
         }
-        return SetFindings.numbers(reports, expected, lists: lists ?? [NodeSet(first: numbers.count)])
+        return SetFindings.numbers(reports, expected: expected, lists: lists ?? [NodeSet(first: numbers.count)])
     }
 
     @Test(

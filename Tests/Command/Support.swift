@@ -90,11 +90,11 @@ struct Answers {
     func report(_ expected: Expectations = Expectations()) -> ServerReport {
         var parameters = Parameters(nodes: 5)
         parameters.quarantines = expected.quarantines
-        return ServerReport(made, parameters)
+        return ServerReport(made, parameters: parameters)
     }
 
     func findings(_ expected: Expectations = Expectations()) -> [Finding] {
-        NodeFindings.all(NodeReport(node: "a:1", host: "a", outcome: .success(report(expected))), expected)
+        NodeFindings.all(NodeReport(node: "a:1", host: "a", outcome: .success(report(expected))), expected: expected)
     }
 
     var codes: [Finding.Code] { findings().map(\.code) }

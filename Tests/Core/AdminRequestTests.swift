@@ -18,7 +18,7 @@ import Testing
         try play { script in
             let lock = script.acquire()
             for node in 0..<3 { script.serve(node) }
-            let adminRequest = script.adminRequest(.look([key]))
+            let adminRequest = script.adminRequest(.read([key]))
             #expect(script.unanswered(0).map(\.operation) == [.ask(.key)])
             for node in 0..<2 { script.serve(node) }
             #expect(script.answers(adminRequest) == nil, "one node has not answered")
@@ -37,7 +37,7 @@ import Testing
     func times() {
         play(nodes: 2) { script in
             let start = script.now
-            let adminRequest = script.adminRequest(.look([key, [1]]))
+            let adminRequest = script.adminRequest(.read([key, [1]]))
             for node in [0, 0, 1, 1] {
                 script.advance(by: .milliseconds(10))
                 script.reply(node, .key(KeyReport()))
@@ -52,7 +52,7 @@ import Testing
     func silence() throws {
         try play { script in
             script.disconnect(1)
-            let adminRequest = script.adminRequest(.look([key]))
+            let adminRequest = script.adminRequest(.read([key]))
             script.serve(0)
             script.advance(by: .milliseconds(99))
             #expect(script.answers(adminRequest) == nil)
@@ -63,7 +63,7 @@ import Testing
             #expect(answers[2].failure == .timedOut)
             // What comes after the time-out belongs to no admin request.
             script.serve(2)
-            let next = script.adminRequest(.look([key]))
+            let next = script.adminRequest(.read([key]))
             for node in [0, 2] { script.serve(node) }
             // The other node is being dialled again.
             script.advance(by: .milliseconds(100))
@@ -76,7 +76,7 @@ import Testing
         try play(nodes: 1, connected: false, { $0.quarantines = true }) { script in
             script.connected(0, .server(NodeFacts("a", mayHaveLostData: true)))
             #expect(script.inQuarantine == [0])
-            let adminRequest = script.adminRequest(.look([key]))
+            let adminRequest = script.adminRequest(.read([key]))
             script.serve(0)
             let found = try reports(script, adminRequest)
             #expect(found == [KeyReport(subscribers: 0)])
@@ -86,7 +86,7 @@ import Testing
     @Test("a question waits for the first connection, for the connect timeout at most")
     func firstConnection() throws {
         try play(connected: false) { script in
-            let adminRequest = script.adminRequest(.look([key]))
+            let adminRequest = script.adminRequest(.read([key]))
             script.connected(0)
             script.serve(0)
             script.advance(by: .seconds(1))
@@ -101,7 +101,7 @@ import Testing
             let first = script.acquire()
             for node in 0..<3 { script.serve(node) }
             let ownerID = try #require(script.engine.ownerID(of: first))
-            let adminRequest = script.adminRequest(.release(key: key, ownerID))
+            let adminRequest = script.adminRequest(.release(key: key, ownerID: ownerID))
             for node in 0..<3 { script.serve(node) }
             #expect(
                 try #require(script.answers(adminRequest)).map(\.all)
@@ -117,7 +117,7 @@ import Testing
 
             let second = script.acquire()
             for node in 0..<3 { script.serve(node) }
-            let again = script.adminRequest(.release(key: key, ownerID))
+            let again = script.adminRequest(.release(key: key, ownerID: ownerID))
             for node in 0..<3 { script.serve(node) }
             #expect(
                 try #require(script.answers(again)).map(\.all) == [[.missing], [.missing], [.missing]])
@@ -134,7 +134,7 @@ import Testing
             for node in 0..<3 { script.serve(node) }
             let ownerID = try #require(script.engine.ownerID(of: lock))
             script.disconnect(2)
-            let adminRequest = script.adminRequest(.release(key: key, ownerID))
+            let adminRequest = script.adminRequest(.release(key: key, ownerID: ownerID))
             for node in 0..<2 { script.serve(node) }
             #expect(try #require(script.answers(adminRequest)).map { $0.failure == nil } == [true, true, false])
             #expect(script.hasKey(2))
@@ -150,12 +150,12 @@ import Testing
     @Test("a question after the shutdown is answered")
     func afterShutdown() throws {
         try play { script in
-            let open = script.adminRequest(.look([key]))
+            let open = script.adminRequest(.read([key]))
             script.shutdown()
             script.advance(by: .seconds(1))
             let ended = try #require(script.answers(open))
             #expect(ended.allSatisfy { $0.failure != nil })
-            let late = script.adminRequest(.look([key]))
+            let late = script.adminRequest(.read([key]))
             let refused = try #require(script.answers(late))
             #expect(refused.allSatisfy { $0.failure == .unreachable("shut down") })
         }
@@ -165,7 +165,7 @@ import Testing
     func lateRelease() {
         play(nodes: 2) { script in
             script.disconnect(0)
-            let adminRequest = script.adminRequest(.release(key: [1], OwnerID(number: 1)))
+            let adminRequest = script.adminRequest(.release(key: [1], ownerID: OwnerID(number: 1)))
             while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
             script.connected(0)
             for node in 0..<2 { script.serve(node) }

@@ -214,7 +214,9 @@ import Testing
         var names = ServerNames()
         var other = ServerNames()
         let now = Instant(nanoseconds: 1_000_000_000)
-        for number in 0...Limits.recentServers { names.recordConnection(to: "\(number)", at: now, remembering: Self.recovery) }
+        for number in 0...Limits.recentServers {
+            names.recordConnection(to: "\(number)", at: now, remembering: Self.recovery)
+        }
         other.recordConnection(to: "0", at: now, remembering: Self.recovery)
         #expect(names.shared(with: other, at: now) == nil)
         other.recordConnection(to: "1", at: now, remembering: Self.recovery)
@@ -272,7 +274,7 @@ import Testing
         let parameters = Parameters(nodes: 2)
         var batch = Batch(context: Context(now: Instant(nanoseconds: 0), policy: Policy(parameters)))
         var sessions = [NodeSession(), NodeSession()]
-        for (node, name) in [(0, "a"), (1, "a"), (0, "b")] { sessions.identify(node, as: name, &batch) }
+        for (node, name) in [(0, "a"), (1, "a"), (0, "b")] { sessions.identify(node, as: name, into: &batch) }
         #expect(sessions[1].trust.alias == Alias(first: 0, until: batch.now + .seconds(36)))
     }
 

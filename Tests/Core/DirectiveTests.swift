@@ -130,7 +130,7 @@ import Testing
             let adopted = script.adopt(OwnerID(number: 1))
             script.reply(0, .granted)
             script.release(adopted)
-            script.adminRequest(.release(key: [1], OwnerID(number: 2)))
+            script.adminRequest(.release(key: [1], ownerID: OwnerID(number: 2)))
             #expect(script.sent(0).filter(\.isForeign).map(\.ownerID) == [OwnerID(number: 1), OwnerID(number: 2)])
         }
     }
@@ -141,9 +141,10 @@ import Testing
             var nodes = script.engine.nodes
             var batch = Batch(context: script.context)
             var spellings = [0, 1].map { _ in nodes.scriptMode(ofAcquireFor: mode, on: NodeSet(0), at: script.now) }
-            nodes.broadcast(Command(asking: .key), to: NodeSet(0), purpose: .none, &batch)
+            nodes.broadcast(Command(asking: .key), to: NodeSet(0), purpose: .none, into: &batch)
             _ = nodes.match(
-                .error("NOSCRIPT"), of: 0, try #require(script.connection(0)), isWanted: { _ in false }, &batch)
+                .error("NOSCRIPT"), of: 0, on: try #require(script.connection(0)), isWanted: { _ in false },
+                into: &batch)
             spellings.append(nodes.scriptMode(ofAcquireFor: mode, on: NodeSet(0), at: script.now))
             #expect(spellings == [.source, .digest, .source])
         }

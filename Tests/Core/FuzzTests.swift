@@ -165,7 +165,7 @@ private struct Fuzzer {
     private mutating func adminRequest() {
         let key = [UInt8](Self.keys.randomElement(using: &random)!.utf8)
         let ownerID = OwnerID(number: UInt64.random(in: 0...9, using: &random))
-        script.adminRequest(chance(50) ? .look([key]) : .release(key: key, ownerID))
+        script.adminRequest(chance(50) ? .read([key]) : .release(key: key, ownerID: ownerID))
     }
 
     /// Short TTLs that expire during the run, and TTLs that outlast it.

@@ -166,7 +166,7 @@ import Testing
         for number in 1...100 {
             let connection = ConnectionID(number: UInt64(number))
             listener.connect(connection, at: context)
-            listener.disconnected(at: &context)
+            listener.backOff(at: &context)
             _ = session.dialer.beginDial(connection, at: context)
             _ = session.endConnection(reason: "refused", kind: .unreachable, at: &context)
             #expect(listener.deadline - context.now <= Limits.lastReconnectDelay)

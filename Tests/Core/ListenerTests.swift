@@ -14,7 +14,7 @@ import Testing
 
     private func connect(_ listener: inout Listener, at seconds: Int64) {
         listener.connect(connection, at: context(seconds))
-        _ = listener.connected(connection, at: context(seconds).now)
+        _ = listener.recordConnection(connection, at: context(seconds).now)
     }
 
     /// The connection fails, or is never made. Returns the pause before the next dial.
@@ -22,7 +22,7 @@ import Testing
     private func fail(_ listener: inout Listener, at seconds: Int64) -> Nanoseconds {
         var now = context(seconds)
         if listener.connection == nil { listener.connect(connection, at: now) }
-        listener.disconnected(at: &now)
+        listener.backOff(at: &now)
         return listener.deadline - now.now
     }
 
@@ -31,11 +31,11 @@ import Testing
         var listener = Listener()
         let (old, new) = (ContentionID(index: 0, generation: 1), ContentionID(index: 1, generation: 2))
         connect(&listener, at: 0)
-        listener.subscribed(for: old)
+        listener.recordSubscription(for: old)
         if isClosed { listener.close(at: context(0).now) } else { fail(&listener, at: 0) }
         connect(&listener, at: 1)
-        listener.subscribed(for: new)
-        let answered = listener.answered()
+        listener.recordSubscription(for: new)
+        let answered = listener.takeAnswered()
         #expect(answered == new)
     }
 

@@ -196,14 +196,14 @@ import Testing
     func size() {
         var inFlightLimit = InFlightLimit(2...100)
         for delay: Int64 in [60, 61, 69, 69] {
-            inFlightLimit.answered(after: .milliseconds(delay), timeout: .milliseconds(100))
+            inFlightLimit.recordAnswer(after: .milliseconds(delay), timeout: .milliseconds(100))
         }
         #expect(inFlightLimit.size == 6)
-        inFlightLimit.answered(after: .milliseconds(70), timeout: .milliseconds(100))
+        inFlightLimit.recordAnswer(after: .milliseconds(70), timeout: .milliseconds(100))
         #expect(inFlightLimit.size == 6)
-        inFlightLimit.stalled()
+        inFlightLimit.recordStall()
         #expect(inFlightLimit.size == 3)
-        inFlightLimit.stalled()
+        inFlightLimit.recordStall()
         #expect(inFlightLimit.size == 2)
     }
 
@@ -211,7 +211,7 @@ import Testing
     func oneStall() {
         play(nodes: 1) { script in
             var inFlightLimit = InFlightLimit(2...16)
-            for _ in 0..<14 { inFlightLimit.answered(after: .zero, timeout: .seconds(1)) }
+            for _ in 0..<14 { inFlightLimit.recordAnswer(after: .zero, timeout: .seconds(1)) }
             var session = NodeSession(inFlightLimit: inFlightLimit)
             let connection = ConnectionID(number: 1)
             _ = session.dialer.beginDial(connection, at: script.context)

@@ -9,7 +9,7 @@ import Testing
     private func retryDelay(_ script: Script) -> Nanoseconds? {
         guard script.connection(0) == nil else { return nil }
         let nodes = script.engine.nodes
-        return nodes.deadline(of: 0, isHolding: false, script.engine.policy) - script.now
+        return nodes.deadline(of: 0, isHolding: false, policy: script.engine.policy) - script.now
     }
 
     @Test("Each node is dialled once at the start")
@@ -144,9 +144,9 @@ import Testing
             generator: SplitMix64(seed: 1))
         func pause(after length: Nanoseconds) -> Nanoseconds {
             listener.connect(ConnectionID(number: 1), at: context)
-            _ = listener.connected(ConnectionID(number: 1), at: context.now)
+            _ = listener.recordConnection(ConnectionID(number: 1), at: context.now)
             context.now = context.now + length
-            listener.disconnected(at: &context)
+            listener.backOff(at: &context)
             return listener.deadline - context.now
         }
         for _ in 1...10 { _ = pause(after: .zero) }

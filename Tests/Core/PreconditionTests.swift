@@ -27,9 +27,9 @@ import Testing
         all["a node has one subscription connection"] = {
             for _ in 1...2 { $0.listener.connect($0.connection, at: $0.batch.context) }
         }
-        all["a subscription needs a connection"] = { $0.listener.subscribed(for: .none) }
-        all["a refusal comes over a connection"] = { _ = $0.listener.refused() }
-        all["a subscription connection ends once"] = { $0.listener.disconnected(at: &$0.batch.context) }
+        all["a subscription needs a connection"] = { $0.listener.recordSubscription(for: .none) }
+        all["a refusal comes over a connection"] = { _ = $0.listener.takeRefused() }
+        all["a subscription connection ends once"] = { $0.listener.backOff(at: &$0.batch.context) }
         all["a command is repeated on its own connection"] = {
             _ = $0.session.resend(
                 .init(Command(asking: .clock), at: $0.batch.context), isLate: false,
@@ -39,16 +39,16 @@ import Testing
             if $0.session.dialer.beginDial($0.connection, at: $0.batch.context) { $0.session.close() }
         }
         all["a subscription ends on its own connection"] = {
-            $0.nodes.unsubscribe(from: [], on: NodeSet(0), isLast: true, &$0.batch)
+            $0.nodes.unsubscribe(from: [], on: NodeSet(0), isLast: true, into: &$0.batch)
         }
         all["a node is distrusted before its next vote is counted"] = {
             $0.nodes.stopListening(0, &$0.batch)
-            _ = $0.nodes.match(.granted, of: 0, $0.connection, isWanted: { _ in true }, &$0.batch)
+            _ = $0.nodes.match(.granted, of: 0, on: $0.connection, isWanted: { _ in true }, into: &$0.batch)
         }
         all["time-outs are counted one by one"] = {
-            var timer = $0.nodes.timer(of: 0)
+            var timer = $0.nodes.beginTimer(of: 0)
             $0.nodes.stopListening(0, &$0.batch)
-            _ = $0.nodes.step(&timer, isHolding: false, &$0.batch)
+            _ = $0.nodes.handleNextDue(&timer, isHolding: false, into: &$0.batch)
         }
         all["a resource has one contention"] = { _ = $0.contentions.add(Contention(key: $0.key)) }
         all["a request leaves the queue once"] = { _ in
@@ -59,7 +59,7 @@ import Testing
             for _ in 1...2 { _ = queue.remove(WaiterQueue.Index(0)) }
         }
         all["a request joins once"] = {
-            for _ in 1...2 { $0.waiting.join(0, $0.key, deadline: .distantFuture, at: $0.batch.context) }
+            for _ in 1...2 { $0.waiting.join(0, key: $0.key, deadline: .distantFuture, at: $0.batch.context) }
         }
         all["a contention is left idle"] = { $0.contentions.remove(0) }
         all["the generator was lent"] = { _ = $0.batch.context.random() }

@@ -370,7 +370,7 @@ extension Script {
         var batch = Batch(context: context)
         for number in 0..<times {
             let command = Command(operation, key: [1], ownerID: OwnerID(number: UInt64(number)))
-            engine.nodes.broadcast(command, to: NodeSet(node), purpose: .none, &batch)
+            engine.nodes.broadcast(command, to: NodeSet(node), purpose: .none, into: &batch)
             if case .broadcast(_, _, let round, let awaiting) = batch.directives.popLast() { rounds[round] = awaiting }
         }
     }
@@ -586,7 +586,7 @@ extension Script {
     }
 
     /// The commands of the inputs since this instant are written only now.
-    func wroteLate(since start: Instant) { engine.wroteLate(batchesSince: start, at: now) }
+    func wroteLate(since start: Instant) { engine.recordLateWrite(batchesSince: start, at: now) }
 
     func timer() {
         handle(.timer())

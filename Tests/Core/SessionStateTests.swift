@@ -67,7 +67,7 @@ import Testing
     func slowReading() {
         var session = connected()
         var batch = Batch(context: at(80))
-        _ = session.trust.compareClock(.clock(microseconds: 1_040_000), sentAt: instant(0), &batch)
+        _ = session.trust.compareClock(.clock(microseconds: 1_040_000), sentAt: instant(0), into: &batch)
         #expect(session.trust.clock.answeredAt == instant(80) && session.trust.clock.offset == .seconds(1))
     }
 
@@ -88,11 +88,11 @@ import Testing
         parameters.watchesClocks = true
         var session = NodeSession()
         var batch = Batch(context: at(0))
-        _ = session.trust.compareClock(.clock(microseconds: 0), sentAt: instant(0), &batch)
+        _ = session.trust.compareClock(.clock(microseconds: 0), sentAt: instant(0), into: &batch)
         _ = session.trust.distrust(
             Quarantine(.clockJumped(by: .seconds(9)), since: instant(0), until: instant(50)), at: instant(0))
         batch = Batch(context: at(80))
-        let quarantine = session.trust.compareClock(.clock(microseconds: 5_000_000), sentAt: instant(10), &batch)
+        let quarantine = session.trust.compareClock(.clock(microseconds: 5_000_000), sentAt: instant(10), into: &batch)
         #expect(quarantine?.since == instant(80))
     }
 
@@ -194,7 +194,7 @@ import Testing
         var (session, last) = (session, Quarantine?.none)
         var batch = Batch(context: at(0), reports: true)
         for reading in readings {
-            last = session.trust.compareClock(.clock(.seconds(reading)), sentAt: instant(0), &batch)
+            last = session.trust.compareClock(.clock(.seconds(reading)), sentAt: instant(0), into: &batch)
         }
         return (last, batch.directives.count)
     }

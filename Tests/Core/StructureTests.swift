@@ -29,11 +29,13 @@ import Testing
         #expect(table.capacity == Limits.locks && table.index(of: LockID(generation: 0, index: 0)) == nil)
         table.capacity = 3
         let request = AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture)
-        for _ in 0...3 { if let lock = table.newLock() { _ = table.begin(lock, request, at: Instant(nanoseconds: 0)) } }
+        for _ in 0...3 {
+            if let lock = table.newLock() { _ = table.begin(lock, request: request, at: Instant(nanoseconds: 0)) }
+        }
         var order: [Int] = []
         while let index = table.nextChange() {
             order.append(index)
-            table.settle(index, Policy(Parameters(nodes: 1)))
+            table.settle(index, policy: Policy(Parameters(nodes: 1)))
         }
         #expect(order == [0, 1, 2])
     }

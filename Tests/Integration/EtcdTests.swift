@@ -42,14 +42,14 @@ struct EtcdTests {
         let server = try await EtcdServer.start()
         func request(_ verb: Verb, leaseOf seconds: Int64) throws -> JSON {
             let id = EtcdLease.firstID(seconds: 30) + seconds
-            try server.ask("/v3/lease/grant", .record(["ID": .string("\(id)"), "TTL": .string("\(seconds)")]))
+            try server.ask("/v3/lease/grant", request: .record(["ID": .string("\(id)"), "TTL": .string("\(seconds)")]))
             let script = EtcdScript(Command(.verb(verb), key: [UInt8]("r".utf8), ownerID: OwnerID(number: 1)))
             return script.request!(EtcdScript.Context(lease: id, revision: try server.transactionCount() ?? 0))
         }
-        try server.ask("/v3/kv/txn", try request(.acquire(milliseconds: 30_000), leaseOf: 100))
+        try server.ask("/v3/kv/txn", request: try request(.acquire(milliseconds: 30_000), leaseOf: 100))
         let late = try request(.extend(milliseconds: 30_000), leaseOf: 200)
-        try server.ask("/v3/kv/txn", try request(.extend(milliseconds: 30_000), leaseOf: 900))
-        try server.ask("/v3/kv/txn", late)
+        try server.ask("/v3/kv/txn", request: try request(.extend(milliseconds: 30_000), leaseOf: 900))
+        try server.ask("/v3/kv/txn", request: late)
         #expect(server.lifetime(of: "r") > .seconds(200))
     }
 
@@ -58,10 +58,10 @@ struct EtcdTests {
         let server = try await EtcdServer.start()
         let redlock = try Redlock.patient([server.url])
         let lease = try await redlock.acquire("resource", ttl: Self.ttl)
-        let leases = try server.ask("/v3/lease/leases", .object([])).elements(of: "leases").compactMap {
+        let leases = try server.ask("/v3/lease/leases", request: .object([])).elements(of: "leases").compactMap {
             $0.integer("ID")
         }
-        for id in leases { try server.ask("/v3/lease/revoke", .record(["ID": .string(String(id))])) }
+        for id in leases { try server.ask("/v3/lease/revoke", request: .record(["ID": .string(String(id))])) }
         let error = await #expect(throws: RedlockError.self) { try await lease.extend() }
         #expect(error?.votes.first?.kind == .missing)
         await lease.release()
@@ -76,11 +76,12 @@ struct EtcdTests {
         // Just before each transaction arrives, it does what etcd allows any user to do to a lease without keys.
         let stranger: @Sendable ([UInt8], Int64) -> Int? = { bytes, _ in
             guard isHostile.withLock({ $0 }), bytes.starts(with: "POST /v3/kv/txn".utf8) else { return nil }
-            for lease in (try? server.ask("/v3/lease/leases", .object([])))?.elements(of: "leases") ?? [] {
-                let state = try? server.ask("/v3/lease/timetolive", .record(["ID": lease["ID"], "keys": true]))
+            for lease in (try? server.ask("/v3/lease/leases", request: .object([])))?.elements(of: "leases") ?? [] {
+                let state = try? server.ask(
+                    "/v3/lease/timetolive", request: .record(["ID": lease["ID"], "keys": true]))
                 guard state?.elements(of: "keys").isEmpty == true else { continue }
-                _ = try? server.ask("/v3/lease/revoke", lease)
-                _ = try? server.ask("/v3/lease/grant", .record(["ID": lease["ID"], "TTL": "60"]))
+                _ = try? server.ask("/v3/lease/revoke", request: lease)
+                _ = try? server.ask("/v3/lease/grant", request: .record(["ID": lease["ID"], "TTL": "60"]))
             }
             return nil
         }
@@ -102,7 +103,7 @@ struct EtcdTests {
     func users() async throws {
         let server = try await EtcdServer.start(settings: ["--bcrypt-cost=4"])
         func ask(_ path: String, _ members: KeyValuePairs<String, JSON?>, token: String? = nil) throws -> JSON {
-            try server.ask("/v3/auth/\(path)", .record(members), token: token)
+            try server.ask("/v3/auth/\(path)", request: .record(members), token: token)
         }
         for user in ["root", "client", "poor"] {
             _ = try ask("user/add", ["name": .string(user), "password": "secret"])

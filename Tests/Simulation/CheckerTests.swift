@@ -299,7 +299,7 @@ struct CheckerTests {
         story.add(.broke(.clockSteps), at: 90)
         story.twoHolders(second: 20_000, first: 19_000)
         #expect(story.findings(at: 60_000).verdict == .violated)
-        story.schedule.then(.extend, 0, at: 100, ttl: 10_000)
+        story.schedule.then(.extend, worker: 0, at: 100, ttl: 10_000)
         #expect(story.findings(at: 60_000).verdict == .inconclusive)
     }
 

@@ -161,7 +161,7 @@ struct DescriptionTests {
             try RunDescription([("nodes", "1"), ("at", "10s failover node 1 for 20s"), ("duration", "62s")]).schedule(),
             tracing: true)
         let outcome = simulation.run()
-        let spans = RunReport(simulation.schedule, outcome, simulation.trace, command: "").traceSpans
+        let spans = RunReport(simulation.schedule, outcome: outcome, trace: simulation.trace, command: "").traceSpans
         #expect(
             spans.map { "\($0.lane) \($0.kind) \($0.from / Format.second)-\($0.to / Format.second)" } == [
                 "node 1 key 0-10", "node 1 key 30-60", "client 1 lease 0-60", "node 1 quarantine 30-66",

@@ -9,7 +9,7 @@ struct FidelityTests {
     private static let seeds: Range<UInt64> = 0..<400
 
     private static func faults(_ profile: Profile) -> [Fault] {
-        seeds.flatMap { Schedule(random: $0, profile).faults }
+        seeds.flatMap { Schedule(random: $0, profile: profile).faults }
     }
 
     @Test("the chaos profile draws each kind of fault, each eviction policy and each handshake defect")
@@ -38,14 +38,14 @@ struct FidelityTests {
         var drawn = 0
         var short = 0
         for seed in Self.seeds {
-            let tolerated = Schedule(random: seed, .tolerated).options
+            let tolerated = Schedule(random: seed, profile: .tolerated).options
             drawn += tolerated.clientSettings.isEmpty ? 0 : 1
             #expect(tolerated.quarantine <= 0, "seed \(seed)")
             for client in 0..<tolerated.clients {
                 #expect(tolerated.ttl(of: client) <= tolerated.ttl)
                 #expect(tolerated.drift(of: client) >= tolerated.driftPartsPerMillion)
             }
-            short += Schedule(random: seed, .amnesia).options.quarantine > 0 ? 1 : 0
+            short += Schedule(random: seed, profile: .amnesia).options.quarantine > 0 ? 1 : 0
         }
         #expect(drawn > 80)
         #expect(short > 5)
@@ -53,7 +53,7 @@ struct FidelityTests {
 
     @Test("maximum holds, maximum attempts, other extensions and bodies are drawn, and take effect")
     func limits() {
-        let schedules = (0..<60).map { Schedule(random: $0, .tolerated) }
+        let schedules = (0..<60).map { Schedule(random: $0, profile: .tolerated) }
         func marks(_ schedule: Schedule) -> Marks {
             var simulation = Simulation(schedule)
             return simulation.run().marks
@@ -84,7 +84,7 @@ struct FidelityTests {
 struct MemoryTests {
     private static func node() -> SimulatedNode {
         var node = SimulatedNode(clock: Clock(reading: 0), resources: 2)
-        var generator: any RandomNumberGenerator = Randomness(seed: 1, .engine)
+        var generator: any RandomNumberGenerator = Randomness(seed: 1, purpose: .engine)
         for (resource, milliseconds) in [(0, 9_000), (1, 3_000)] as [(Int, Int64)] {
             var command = Command(
                 .verb(.acquire(milliseconds: milliseconds, .fenced(proposedToken: 5))),

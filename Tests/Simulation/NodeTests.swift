@@ -26,7 +26,7 @@ struct NodeTests {
         #expect(server.command("SET", "a", "token", "PX", "60000") == .status("OK"))
         #expect(server.command("SET", "{a}:fencing", "7") == .status("OK"))
         var node = SimulatedNode(clock: Clock(reading: 0), resources: 1)
-        var generator: any RandomNumberGenerator = Randomness(seed: 1, .engine)
+        var generator: any RandomNumberGenerator = Randomness(seed: 1, purpose: .engine)
         var command = Command(
             .verb(.acquire(milliseconds: 60_000, .fenced(proposedToken: 7))), key: SimulatedNode.key(of: 0),
             ownerID: OwnerID(using: &generator))

@@ -46,7 +46,7 @@ struct OracleTests {
     @Test("the canary fails in every run")
     func canary() {
         for seed in 0..<5 as Range<UInt64> {
-            var schedule = Schedule(random: seed, .tolerated)
+            var schedule = Schedule(random: seed, profile: .tolerated)
             schedule.mutant = "canary"
             var simulation = Simulation(schedule)
             let outcome = simulation.run()
@@ -90,12 +90,12 @@ struct OracleTests {
 
     @Test("an assumption that is broken too late, or cannot cause the violation, does not count")
     func explanations() {
-        #expect(!Assumption.promptWrites.explanations(.overlap))
-        #expect(Assumption.promptWrites.explanations(.staleWrite))
-        #expect(Assumption.memory.explanations(.quorumMargin))
+        #expect(!Assumption.promptWrites.canExplain(.overlap))
+        #expect(Assumption.promptWrites.canExplain(.staleWrite))
+        #expect(Assumption.memory.canExplain(.quorumMargin))
         for assumption in Assumption.allCases {
             for oracle in [Oracle.ownership, .answers, .liveness, .orphanKey, .ownerIDReuse, .resurrection] {
-                #expect(!assumption.explanations(oracle))
+                #expect(!assumption.canExplain(oracle))
             }
         }
     }

@@ -8,7 +8,7 @@ import Testing
 struct ProgressTests {
     @Test("a run that exceeds its step limit is ended")
     func tooManySteps() throws {
-        let schedule = Schedule(random: 3, .tolerated)
+        let schedule = Schedule(random: 3, profile: .tolerated)
         var whole = Simulation(schedule)
         let steps = whole.run().events
         #expect(whole.outcome.verdict == .held)
@@ -25,7 +25,7 @@ struct ProgressTests {
     @Test("ordinary runs use less than a tenth of the limit", arguments: Profile.allCases)
     func ordinarySimulations(profile: Profile) {
         for seed in seeds(500..<510, quick: 1) {
-            let schedule = Schedule(random: seed, profile)
+            let schedule = Schedule(random: seed, profile: profile)
             var simulation = Simulation(schedule)
             let outcome = simulation.run()
             #expect(outcome.events * 10 <= schedule.stepLimit, "seed \(seed): \(outcome.events) steps")

@@ -28,11 +28,12 @@ struct ReportLabelTests {
 
     @Test("name every fault, and do not overlap", .enabled(if: hasNode, "Node.js is not installed"))
     func overlap() throws {
-        let schedule = Schedule(random: 2, .clock)
+        let schedule = Schedule(random: 2, profile: .clock)
         var simulation = Simulation(schedule, tracing: true)
         let outcome = simulation.run()
         let folder = try TemporaryFolder()
-        try folder.write(RunReport(schedule, outcome, simulation.trace, command: "").html, to: "report.html")
+        try folder.write(
+            RunReport(schedule, outcome: outcome, trace: simulation.trace, command: "").html, to: "report.html")
         #expect(
             try ChildProcess.run(["node", "-e", Self.check, "\(folder.path)/report.html"]).lines == [
                 "\(schedule.faults.count) labels"

@@ -10,7 +10,7 @@ struct ScheduleTests {
     @Test("are unchanged by a round trip through JSON, and run the same", arguments: Profile.allCases)
     func roundTrip(profile: Profile) throws {
         for seed in seeds(0..<25, quick: 5) {
-            let schedule = Schedule(random: seed, profile)
+            let schedule = Schedule(random: seed, profile: profile)
             let text = schedule.json.pretty
             let back = try Schedule(json: JSON(parsing: text))
             #expect(back == schedule, "seed \(seed)")
@@ -152,7 +152,7 @@ struct ScheduleTests {
     @Test("a schedule can be read again after all of it is shrunk away", arguments: Profile.allCases)
     func shrunkIsReadable(profile: Profile) throws {
         for seed in 0..<4 as Range<UInt64> {
-            var schedule = Schedule(random: seed, profile)
+            var schedule = Schedule(random: seed, profile: profile)
             schedule.mutant = "canary"
             (schedule.faults, schedule.healAt, schedule.endAt) = ([], 1_000, 1_000)
             var shrinker = try #require(Shrinker(schedule))
@@ -171,7 +171,7 @@ struct ScheduleTests {
         let scenario = try #require(Scenario.named("restart-without-persistence"))
         var simulation = Simulation(scenario.schedule, tracing: true)
         let outcome = simulation.run()
-        let page = RunReport(scenario.schedule, outcome, simulation.trace, command: "").html
+        let page = RunReport(scenario.schedule, outcome: outcome, trace: simulation.trace, command: "").html
         #expect(page.contains("<h1>Two clients held the lock") && page.contains("node 1 lost data in a restart"))
         for forbidden in ["http:", "https:", "src=", "@import", "url(http"] {
             #expect(!page.contains(forbidden), "\(forbidden)")
@@ -188,7 +188,7 @@ struct ScheduleTests {
         let schedule = try #require(Scenario.named(name)).schedule
         var simulation = Simulation(schedule, tracing: true)
         let outcome = simulation.run()
-        let page = RunReport(schedule, outcome, simulation.trace, command: "").html
+        let page = RunReport(schedule, outcome: outcome, trace: simulation.trace, command: "").html
         #expect(page.contains("the client was paused for at least") == isNamed)
     }
 
@@ -204,7 +204,7 @@ struct ScheduleTests {
         let (options, bad) = (SimulationOptions(), Schedule.badNumbers[0])
         var fault = Fault(.nodeBadNumber, at: 0, nodes: [0]).with(amount: bad)
         func correction(of number: Int64, also others: [Fault] = []) -> Int64? {
-            fault.correction(on: 0, of: [number, 7, 7, 8, 0], among: [fault] + others, options)
+            fault.correction(on: 0, of: [number, 7, 7, 8, 0], among: [fault] + others, options: options)
         }
         fault.duration = options.ttl - 1
         #expect(correction(of: bad) == nil)

@@ -9,8 +9,8 @@ struct SimulationTests {
     @Test("repeats every draw and every event for the same schedule", arguments: Profile.allCases)
     func isDeterministic(profile: Profile) {
         for seed in seeds(0..<2, quick: 1) {
-            var one = Simulation(Schedule(random: seed, profile))
-            var other = Simulation(Schedule(random: seed, profile))
+            var one = Simulation(Schedule(random: seed, profile: profile))
+            var other = Simulation(Schedule(random: seed, profile: profile))
             #expect(one.run().hash == other.run().hash, "seed \(seed)")
         }
     }
@@ -18,8 +18,8 @@ struct SimulationTests {
     @Test("behaves the same with and without tracing")
     func tracingChangesNothing() {
         for seed in seeds(0..<6, quick: 1) {
-            var quiet = Simulation(Schedule(random: seed, .chaos))
-            var traced = Simulation(Schedule(random: seed, .chaos), tracing: true)
+            var quiet = Simulation(Schedule(random: seed, profile: .chaos))
+            var traced = Simulation(Schedule(random: seed, profile: .chaos), tracing: true)
             #expect(quiet.run().hash == traced.run().hash, "seed \(seed)")
             #expect(!traced.trace.isEmpty)
         }
@@ -27,8 +27,8 @@ struct SimulationTests {
 
     @Test("holds with tolerated seeds, and grants locks in them")
     func smallSweep() {
-        var tally = Tally()
-        for seed in seeds(0..<30, quick: 10) { Sweep.run(Schedule(random: seed, .tolerated), into: &tally) }
+        var tally = SweepTotals()
+        for seed in seeds(0..<30, quick: 10) { Sweep.run(Schedule(random: seed, profile: .tolerated), into: &tally) }
         #expect(
             tally.violated.isEmpty, "\(tally.violated.first.map { "seed \($0.schedule.seed): \($0.violation)" } ?? "")")
         // If a node forgets its numbers after its locks have expired, no lock is at fault.
@@ -38,16 +38,16 @@ struct SimulationTests {
 
     @Test("has no violation without a broken assumption", arguments: Profile.allCases)
     func everyProfile(profile: Profile) {
-        var tally = Tally()
-        for seed in seeds(1_000..<1_002, quick: 1) { Sweep.run(Schedule(random: seed, profile), into: &tally) }
+        var tally = SweepTotals()
+        for seed in seeds(1_000..<1_002, quick: 1) { Sweep.run(Schedule(random: seed, profile: profile), into: &tally) }
         #expect(
             tally.violated.isEmpty, "\(tally.violated.first.map { "seed \($0.schedule.seed): \($0.violation)" } ?? "")")
     }
 
     @Test("shows overlaps if assumptions are broken, and names the assumption")
     func chaosBreaks() {
-        var tally = Tally()
-        for seed in seeds(0..<30, quick: 10) { Sweep.run(Schedule(random: seed, .chaos), into: &tally) }
+        var tally = SweepTotals()
+        for seed in seeds(0..<30, quick: 10) { Sweep.run(Schedule(random: seed, profile: .chaos), into: &tally) }
         #expect(!tally.inconclusive.isEmpty)
         #expect(tally.inconclusive.allSatisfy { $0.violation.violatedAssumption != nil })
     }
@@ -60,7 +60,7 @@ struct ClockTests {
         arguments: [0, 1, -1, 5_000_000, -5_000_000, 999_999_999])
     func inverse(rate: Int64) {
         var clock = Clock(reading: 1_700_000_000_123_456_789, rate: rate)
-        var random = Randomness(seed: 7, .test)
+        var random = Randomness(seed: 7, purpose: .test)
         var time: Int64 = 0
         for _ in 0..<500 {
             time += random.within(1...2_000_000_000)
@@ -76,8 +76,8 @@ struct ClockTests {
     @Test("events come out in order of time, and equal times in order of insertion")
     func queueOrder() {
         var queue = EventQueue()
-        var random = Randomness(seed: 3, .test)
-        for number in 0..<2_000 { queue.add(.work, number, at: random.below(50)) }
+        var random = Randomness(seed: 3, purpose: .test)
+        for number in 0..<2_000 { queue.add(.work, subject: number, at: random.below(50)) }
         var last: EventQueue.Item?
         while let item = queue.popFirst() {
             if let last { #expect(last.precedes(item)) }

@@ -36,7 +36,7 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
     }
 
     /// Whether a breach of the assumption can cause a failure of this oracle.
-    package func explanations(_ oracle: Oracle) -> Bool {
+    package func canExplain(_ oracle: Oracle) -> Bool {
         switch oracle {
         case .overlap, .quorumMargin, .permits: self != .promptWrites && self != .numbers
         case .fencingOvertaken: self != .promptWrites

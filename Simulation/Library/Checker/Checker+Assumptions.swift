@@ -30,7 +30,7 @@ extension Checker {
     }
 
     /// Records new clocks of a client. A stopped machine stops both clocks; later the wall clock is corrected.
-    mutating func recordClocks(_ client: Int, _ clock: Clock, _ wall: Clock) {
+    mutating func recordClocks(_ client: Int, clock: Clock, wall: Clock) {
         let before = clients[client]
         clients[client].gain +=
             wall.reading(at: now) - before.wall.reading(at: now)
@@ -54,7 +54,7 @@ extension Checker {
 
     // MARK: Clocks and keys of nodes
 
-    mutating func recordClock(_ node: Int, _ clock: Clock, _ step: Int64) {
+    mutating func recordClock(_ node: Int, clock: Clock, step: Int64) {
         measureAll()
         let hasKeys =
             evidence == .sights || nodes[node].keys.indices.contains { nodes[node].live($0, at: now) != nil }
@@ -81,7 +81,7 @@ extension Checker {
 
     /// Records that a lock was lost too early. Clients cannot see this, unless the node has a new process and they quarantine
     /// the node.
-    mutating func checkLostKey(_ node: Int, _ cause: HistoryRecord.Cause) {
+    mutating func checkLostKey(_ node: Int, cause: HistoryRecord.Cause) {
         switch cause {
         case .expired: break
         case .restart where options.toleratesAmnesia: doubt(node)
@@ -93,7 +93,7 @@ extension Checker {
 
     // MARK: Fencing tokens
 
-    mutating func recordNumberLost(_ what: HistoryRecord.What, _ resource: Int, _ number: Int64?) {
+    mutating func recordNumberLost(_ what: HistoryRecord.What, resource: Int, number: Int64?) {
         guard case .numberLost(let node, _, _) = what else { return }
         fencing.loseNumber(upTo: number ?? .max, of: resource, on: node, at: now)
         checkLostNumbers()

@@ -18,57 +18,61 @@ extension Checker {
             callers[caller].isLost = false
             callers[caller].isFailing = false
             callers[caller].hold = -1
-            changed(request.resource)
+            recordDemandChange(request.resource)
             checkIdleness(after: caller)
         case .granted(let caller, let resource, let attempt, let validUntil, let token, let attempts):
-            recordGrant(caller, resource, attempt, validUntil, token)
+            recordGrant(caller, resource: resource, attempt: attempt, validUntil: validUntil, token: token)
             measureGrant(to: caller)
             checkOvertaking(by: caller)
             checkIdleness(after: caller)
-            checkAttempts(caller, attempts)
+            checkAttempts(caller, count: attempts)
             callers[caller].attempts = attempts
             checkMaximumHold(caller)
             checkAge(caller)
-            if options.hasCapacity { checked(.load) }
+            if options.hasCapacity { countCheck(.load) }
             checkCountedVotes(callers[caller].hold)
         case .refused(let caller, let attempts, let wasOutvoted, let isFailure):
             measureRefusal(to: caller, isFailure: isFailure)
-            checkAttempts(caller, attempts)
+            checkAttempts(caller, count: attempts)
             recordRefusal(caller)
             checkIdleness(after: caller)
             checkWinner(after: caller, wasOutvoted: wasOutvoted)
             if wasOutvoted { checkFreeName(refusedTo: caller) }
-            checkLoad(caller, "was refused a lock")
+            checkLoad(caller, failure: "was refused a lock")
         case .extended(let caller, let validUntil):
-            checked(.answers)
+            countCheck(.answers)
             guard callers[caller].phase == .held else { return }
             (callers[caller].isFailing, callers[caller].renewedAt) = (false, now)
-            if lastFaultAt > callers[caller].askedAt { checked(.retention) }
+            if lastFaultAt > callers[caller].askedAt { countCheck(.retention) }
             checkExtension(caller, to: validUntil)
-            endDoubt(caller, validUntil)
+            endDoubt(caller, validUntil: validUntil)
             extendHold(callers[caller].hold, to: validUntil)
             checkMaximumHold(caller)
         case .notExtended(let caller, let isByNodes):
-            checked(.answers)
+            countCheck(.answers)
             if isByNodes { callers[caller].isFailing = true }
         case .extensionAsked(let caller): callers[caller].extensionsPending += 1
         case .extensionAnswered(let caller):
             callers[caller].extensionsPending -= 1
-            if callers[caller].extensionsPending < 0 { violate(.answers, "an extension was answered twice") }
+            if callers[caller].extensionsPending < 0 { violate(.answers, message: "an extension was answered twice") }
         case .lost(let caller, let byMaximumHold, let validUntil):
             if !byMaximumHold { checkRetention(caller) }
-            recordLoss(caller, validUntil)
-            if byMaximumHold { checkEnd(caller, validUntil) } else { checkLoad(caller, "lost a lease") }
+            recordLoss(caller, validUntil: validUntil)
+            if byMaximumHold {
+                checkEnd(caller, validUntil: validUntil)
+            } else {
+                checkLoad(caller, failure: "lost a lease")
+            }
         case .doubted(let caller, let validUntil): doubt(caller, until: validUntil)
         case .releasing(let caller):
             let hold = callers[caller].hold
             callers[caller].wasValid = hold >= 0 && holders.all[hold].isOpen && holders.all[hold].end > now
             recordHandOver(by: caller)
-            closeHold(hold, "released")
+            closeHold(hold, reason: "released")
             callers[caller].phase = .releasing
             callers[caller].releaseAsked = now
             if hold >= 0 { endAttempt(Int(holders.all[hold].attempt)) }
-            changed(callers[caller].resource)
+            recordDemandChange(callers[caller].resource)
         case .released(let caller):
             if !isPlain(callers[caller].resource) { recordKept(caller) }
             recordReleased(caller)
@@ -77,45 +81,49 @@ extension Checker {
         case .valuesLost: valuesLostAt = now
         case .work(let caller, let step): recordWork(step, of: caller)
         case .foundInvalid(let grant): holders.all[grant].foundInvalidAt = min(holders.all[grant].foundInvalidAt, now)
-        case .toldOfWait(let caller, let length): checkDuration(length, since: callers[caller].askedOnClock, caller)
-        case .toldOfHold(let caller, let length): checkDuration(length, since: callers[caller].grantedOnClock, caller)
+        case .toldOfWait(let caller, let length):
+            checkDuration(length, since: callers[caller].askedOnClock, caller: caller)
+        case .toldOfHold(let caller, let length):
+            checkDuration(length, since: callers[caller].grantedOnClock, caller: caller)
         case .toldOfPause(let client, let length):
             // The reported length is a lower bound. Clocks that are up to twice as fast are allowed.
-            checked(.answers)
+            countCheck(.answers)
             guard length / 2 > clients[client].pausedTime else { return }
             violate(
                 .answers,
-                "\(client: client) reported a pause of \(Format.length(length)), but was paused for only "
+                message: "\(client: client) reported a pause of \(Format.length(length)), but was paused for only "
                     + Format.length(clients[client].pausedTime))
-        case .strayAnswer(let client, let text): violate(.answers, "\(client: client) was \(text)")
+        case .strayAnswer(let client, let text): violate(.answers, message: "\(client: client) was \(text)")
         case .unanswered(let client):
-            checked(.answers)
-            violate(.answers, "\(client: client) could not exit, because a request was never answered")
+            countCheck(.answers)
+            violate(.answers, message: "\(client: client) could not exit, because a request was never answered")
         default: break
         }
     }
 
     /// Checks a refusal or a loss in a run whose nodes can serve all requests.
-    private mutating func checkLoad(_ caller: Int, _ failure: String) {
+    private mutating func checkLoad(_ caller: Int, failure: String) {
         let client = callers[caller].client
         guard options.hasCapacity, !clients[client].isShuttingDown else { return }
-        checked(.load)
-        violate(.load, "\(client: client) \(failure), although the nodes could have served all its requests in time")
+        countCheck(.load)
+        violate(
+            .load,
+            message: "\(client: client) \(failure), although the nodes could have served all its requests in time")
     }
 
     /// Must be called when a resource begins or ceases to be wanted or held.
-    mutating func changed(_ resource: Int) {
+    mutating func recordDemandChange(_ resource: Int) {
         updateOutage()
         tallyWait(resource)
     }
 
     private mutating func recordGrant(
-        _ caller: Int, _ resource: Int, _ attempt: Int32, _ validUntil: Instant, _ token: Int64?
+        _ caller: Int, resource: Int, attempt: Int32, validUntil: Instant, token: Int64?
     ) {
-        checked(.answers)
+        countCheck(.answers)
         let client = callers[caller].client
         if evidence == .everything, callers[caller].phase != .waiting {
-            violate(.answers, "\(client: client) was granted a lock that it does not wait for")
+            violate(.answers, message: "\(client: client) was granted a lock that it does not wait for")
         }
         (callers[caller].phase, callers[caller].renewedAt) = (.held, now)
         callers[caller].grantedOnClock = clientTime(client)
@@ -123,14 +131,14 @@ extension Checker {
         waits[resource] = Starvation()
         waits[resource].triedAt = now
         if evidence == .everything { checkTurn(caller) }
-        openHold(caller, resource, attempt, validUntil, token)
+        openHold(caller, resource: resource, attempt: attempt, validUntil: validUntil, fencingToken: token)
     }
 
     private mutating func recordRefusal(_ caller: Int) {
-        checked(.answers)
+        countCheck(.answers)
         let client = callers[caller].client
         if evidence == .everything, callers[caller].phase != .waiting {
-            violate(.answers, "\(client: client) was refused a lock that it does not wait for")
+            violate(.answers, message: "\(client: client) was refused a lock that it does not wait for")
         }
         checkPromptness(caller)
         callers[caller].phase = .idle
@@ -139,7 +147,7 @@ extension Checker {
         let latest = Int(latestAttempt[client * options.resources + resource])
         let isOthers = callers.contains { $0.client == client && $0.resource == resource && $0.phase == .waiting }
         if latest >= 0, attempts[latest].hold < 0, !isOthers { endAttempt(latest) }
-        changed(resource)
+        recordDemandChange(resource)
     }
 
     /// Checks whether a refusal is in time. It must come at the end of the wait, or at the end of the attempt that is
@@ -148,10 +156,10 @@ extension Checker {
         let client = callers[caller].client
         let deadline = callers[caller].request.deadline
         guard judgesProgress, deadline < .distantFuture, clients[client].isRunning,
-            clients[client].faults.isQuiet(since: trueTime(of: deadline, client))
+            clients[client].faults.isQuiet(since: trueTime(of: deadline, client: client))
         else { return }
         let late = clientTime(client) - deadline
-        let since = trueTime(of: deadline, client)
+        let since = trueTime(of: deadline, client: client)
         let attemptsOfCaller =
             1
             + min(
@@ -174,35 +182,37 @@ extension Checker {
         guard late > bound else { return }
         violate(
             .answers,
-            "\(client: client) was refused \(Format.length(late.count)) after the deadline of its request")
+            message: "\(client: client) was refused \(Format.length(late.count)) after the deadline of its request")
     }
 
     /// Checks a duration of an event. The clock is that of the client's machine, but read outside of its process.
-    private mutating func checkDuration(_ length: Nanoseconds, since start: Instant, _ caller: Int) {
-        checked(.durations)
+    private mutating func checkDuration(_ length: Nanoseconds, since start: Instant, caller: Int) {
+        countCheck(.durations)
         let measured = clientTime(callers[caller].client) - start
         guard abs((length - measured).count) > SimulationOptions.milliseconds(1) else { return }
         violate(
             .durations,
-            "an event of \(client: callers[caller].client) reports \(Format.length(length.count)), but the true duration is "
+            message:
+                "an event of \(client: callers[caller].client) reports \(Format.length(length.count)), but the true duration is "
                 + Format.length(measured.count))
     }
 
-    private mutating func recordLoss(_ caller: Int, _ validUntil: Instant) {
-        checked(.answers)
+    private mutating func recordLoss(_ caller: Int, validUntil: Instant) {
+        countCheck(.answers)
         if evidence == .everything, callers[caller].phase != .held || callers[caller].isLost {
             return violate(
-                .answers, "\(client: callers[caller].client) was told of the loss of a lock that it does not hold")
+                .answers,
+                message: "\(client: callers[caller].client) was told of the loss of a lock that it does not hold")
         }
         callers[caller].isLost = true
         findings.measurements.lostGrants.insert(callers[caller].hold)
         // The report of a loss may come before the report of the extension.
         if evidence == .sights { extendHold(callers[caller].hold, to: validUntil) }
-        closeHold(callers[caller].hold, "lost")
+        closeHold(callers[caller].hold, reason: "lost")
     }
 
     private mutating func recordReleased(_ caller: Int) {
-        checked(.answers)
+        countCheck(.answers)
         let hold = callers[caller].hold
         // A shutdown takes only leases that are no longer valid.
         let isOverAtShutdown =
@@ -210,9 +220,9 @@ extension Checker {
             && (holders.all[hold].end <= now || !holders.all[hold].isOpen)
         if evidence == .everything, callers[caller].phase != .releasing, !isOverAtShutdown {
             return violate(
-                .answers, "\(client: callers[caller].client) was told of a release that nobody asked for")
+                .answers, message: "\(client: callers[caller].client) was told of a release that nobody asked for")
         }
-        closeHold(hold, "shut down")
+        closeHold(hold, reason: "shut down")
         if hold >= 0 { endAttempt(Int(holders.all[hold].attempt)) }
         callers[caller].phase = .idle
     }
@@ -232,9 +242,10 @@ extension Checker {
             case .waiting
             where caller.request.deadline + Nanoseconds(grace + longestInterruption) < clientTime(caller.client):
                 violate(
-                    .answers, "\(client: caller.client) waits for an answer long after the deadline of its request")
+                    .answers,
+                    message: "\(client: caller.client) waits for an answer long after the deadline of its request")
             case .releasing where now - caller.releaseAsked > grace + longestPause:
-                violate(.answers, "\(client: caller.client) waits for the end of a release")
+                violate(.answers, message: "\(client: caller.client) waits for the end of a release")
             case .idle, .waiting, .held, .releasing: break
             }
         }

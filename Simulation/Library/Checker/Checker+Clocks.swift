@@ -16,7 +16,7 @@ extension Checker {
     /// after the next reading of the clocks.
     mutating func scheduleClockChecks() {
         guard options.watchesClocks, evidence == .everything else { return }
-        for hold in holders.open() { checks.add(.clockCheck, hold, 0, at: now + watchBound) }
+        for hold in holders.open() { checks.add(.clockCheck, subject: hold, number: 0, at: now + watchBound) }
     }
 
     mutating func checkClockWatch(_ index: Int) {
@@ -28,8 +28,8 @@ extension Checker {
         let view = clients[hold.client].view
         var gone = NodeSet()
         var isUnread = false
-        for node in view where !nodes[node].has(hold.attempt, hold.resource, at: now) {
-            if !attempt.setOn.contains(node) || isKnownGone(from: node, attempt) {
+        for node in view where !nodes[node].has(hold.attempt, resource: hold.resource, at: now) {
+            if !attempt.setOn.contains(node) || isKnownGone(from: node, attempt: attempt) {
                 gone.insert(node)
             } else if nodes[node].jumpedAt > hold.grantedAt, nodes[node].jumpedBy > 0,
                 nodes[node].beganAt <= attempt.start
@@ -38,13 +38,17 @@ extension Checker {
             }
         }
         guard clients[hold.client].margin(without: gone) <= 0 else {
-            if isUnread { checks.add(.clockCheck, index, 0, at: now + watchBound) } else { checked(.clockWatch) }
+            if isUnread {
+                checks.add(.clockCheck, subject: index, number: 0, at: now + watchBound)
+            } else {
+                countCheck(.clockWatch)
+            }
             return
         }
-        checked(.clockWatch)
+        countCheck(.clockWatch)
         violate(
             .clockWatch,
-            "\(name(ofHold: index)) still relies on lock \(Format.letter(hold.resource)) a second after "
+            message: "\(name(ofHold: index)) still relies on lock \(Format.letter(hold.resource)) a second after "
                 + "clocks were set forward, and \(gone.count) of \(view.count) nodes do not have its key")
     }
 
@@ -55,41 +59,41 @@ extension Checker {
         guard clients[client].stoppedAt == Clock.never,
             !findings.breaches.contains(where: { $0.assumption == .clockRates })
         else { return }
-        checked(.falseAlarm)
+        countCheck(.falseAlarm)
         guard nodes[node].doubtfulUntil == -Clock.never else { return }
         violate(
             .falseAlarm,
-            "\(client: client) quarantined \(node: node), and nothing had happened to its clock or its keys")
+            message: "\(client: client) quarantined \(node: node), and nothing had happened to its clock or its keys")
     }
 
     /// Whether the client could read the node's clock for all of the bound.
     private func isReadable(_ node: Int, by client: Int) -> Bool {
-        let link = links[linkIndex(client, node)]
+        let link = links[linkIndex(client, node: node)]
         let since = now - watchBound
         return clients[client].isRunning && nodes[node].isUp && nodes[node].pauses == 0 && link.connection != 0
-            && link.readyAt <= since && isQuiet(client, node, since: since) && nodes[node].jumpedAt <= since
+            && link.readyAt <= since && isQuiet(client, node: node, since: since) && nodes[node].jumpedAt <= since
             && nodes[node].erredAt <= since
     }
 
     /// Records a node's answer to an extension that it does not have the key. If a holder learns from this that its key
     /// is gone too early, and no quorum has the key, it must not go on. This applies even if the clock of the node is
     /// right again by then.
-    mutating func recordMissing(_ attempt: Int32, _ node: Int) {
+    mutating func recordMissing(_ attempt: Int32, node: Int) {
         guard options.watchesClocks, evidence == .everything, attempt >= 0, attempts[Int(attempt)].setOn.contains(node)
         else { return }
         if attempts[Int(attempt)].goneFrom.isEmpty { attempts[Int(attempt)].goneSince = now }
         attempts[Int(attempt)].goneFrom.insert(node)
         let hold = attempts[Int(attempt)].hold
         guard hold >= 0, holders.all[hold].isOpen else { return }
-        checks.add(.clockCheck, hold, 1, at: now + grace)
+        checks.add(.clockCheck, subject: hold, number: 1, at: now + grace)
     }
 
     /// Whether the client has the node's answer that the key is gone. A node that was restarted since the attempt is in
     /// quarantine, or kept its keys.
-    private func isKnownGone(from node: Int, _ attempt: AttemptScene) -> Bool {
+    private func isKnownGone(from node: Int, attempt: AttemptScene) -> Bool {
         attempt.goneFrom.contains(node) && nodes[node].beganAt <= attempt.start
-            && links[linkIndex(attempt.client, node)].underWay == 0
-            && isQuiet(attempt.client, node, since: attempt.goneSince)
+            && links[linkIndex(attempt.client, node: node)].underWay == 0
+            && isQuiet(attempt.client, node: node, since: attempt.goneSince)
     }
 
     /// Checks whether a holder acted on such an answer. This is required if nothing went wrong on the answer's way. The
@@ -102,15 +106,16 @@ extension Checker {
         let record = attempts[Int(hold.attempt)]
         let view = clients[hold.client].view
         // An answer may still be under way.
-        guard !record.goneFrom.contains(where: { links[linkIndex(hold.client, $0)].underWay > 0 }) else {
-            return checks.add(.clockCheck, index, 1, at: now + grace)
+        guard !record.goneFrom.contains(where: { links[linkIndex(hold.client, node: $0)].underWay > 0 }) else {
+            return checks.add(.clockCheck, subject: index, number: 1, at: now + grace)
         }
-        let gone = NodeSet(view.filter { !record.setOn.contains($0) || isKnownGone(from: $0, record) })
-        checked(.clockWatch)
+        let gone = NodeSet(view.filter { !record.setOn.contains($0) || isKnownGone(from: $0, attempt: record) })
+        countCheck(.clockWatch)
         guard clients[hold.client].margin(without: gone) <= 0 else { return }
         violate(
             .clockWatch,
-            "\(name(ofHold: index)) still relies on lock \(Format.letter(hold.resource)) after a node answered "
+            message:
+                "\(name(ofHold: index)) still relies on lock \(Format.letter(hold.resource)) after a node answered "
                 + "that its key is gone, and \(gone.count) of \(view.count) nodes do not have it")
     }
 }
@@ -124,17 +129,17 @@ extension Checker {
     /// Records that a node reads its clock for a client, and the place of the reply among the replies of the
     /// connection.
     mutating func recordClockReading(
-        _ operation: Command.Operation, _ client: Int, _ node: Int, _ connection: UInt32
+        _ operation: Command.Operation, client: Int, node: Int, connection: UInt32
     ) {
-        let link = linkIndex(client, node)
+        let link = linkIndex(client, node: node)
         guard options.watchesClocks, links[link].connection == connection else { return }
         links[link].executed += 1
         guard case .ask(.clock) = operation, links[link].readings.pending == nil else { return }
         links[link].readings.pending = (now, links[link].executed)
     }
 
-    mutating func recordReplies(_ count: Int, _ client: Int, _ node: Int) {
-        let link = linkIndex(client, node)
+    mutating func recordReplies(_ count: Int, client: Int, node: Int) {
+        let link = linkIndex(client, node: node)
         links[link].underWay -= count
         links[link].replied += count
         guard let reading = links[link].readings.pending, links[link].replied >= reading.reply else { return }
@@ -159,21 +164,22 @@ extension Checker {
         var isDoubtful = false
         let counted = view.filter { node in
             guard attempt.setOn.contains(node) else { return false }
-            guard links[linkIndex(hold.client, node)].readings.knownJump > attempt.start,
+            guard links[linkIndex(hold.client, node: node)].readings.knownJump > attempt.start,
                 (nodes[node].keys[hold.resource]?.setAt ?? 0) < nodes[node].jumpedAt
             else { return true }
             isDoubtful = true
             return false
         }
         guard isDoubtful else { return }
-        checked(.clockWatch)
+        countCheck(.clockWatch)
         let voters = NodeSet(counted)
         guard clients[hold.client].lists.contains(where: { $0.intersection(voters).count < $0.count / 2 + 1 }) else {
             return
         }
         violate(
             .clockWatch,
-            "\(name(hold.attempt)) was granted with \(counted.count) of \(view.count) nodes whose clocks its client could "
+            message:
+                "\(name(hold.attempt)) was granted with \(counted.count) of \(view.count) nodes whose clocks its client could "
                 + "trust")
     }
 }

@@ -12,7 +12,7 @@ extension Checker {
     ///   on the time.
     func violatedAssumption(for oracle: Oracle, isNumberLost: Bool = false) -> Breach? {
         findings.breaches.first {
-            $0.assumption.explanations(oracle) && ($0.assumption == .numbers ? isNumberLost : isInForce($0, since: now))
+            $0.assumption.canExplain(oracle) && ($0.assumption == .numbers ? isNumberLost : isInForce($0, since: now))
         }
     }
 
@@ -22,7 +22,7 @@ extension Checker {
             return violatedAssumption(for: oracle, isNumberLost: isNumberLost)
         }
         return findings.breaches.first { breach in
-            guard breach.assumption.explanations(oracle) else { return false }
+            guard breach.assumption.canExplain(oracle) else { return false }
             switch breach.assumption {
             case .numbers: return isNumberLost
             case .oneNodeList: return true
@@ -70,9 +70,10 @@ extension Checker {
     func shortKeys(of index: Int, at moment: Int64) -> NodeSet {
         let number = holders.all[index].attempt
         let attempt = attempts[Int(number)]
-        let time = instant(moment, attempt.client)
+        let time = instant(moment, client: attempt.client)
         return attempt.setOn.union(attempt.forgottenOn).subtracting(attempt.releasedOn).filter {
-            time < promises[Int(number) * options.nodes + $0] && !nodes[$0].has(number, attempt.resource, at: moment)
+            time < promises[Int(number) * options.nodes + $0]
+                && !nodes[$0].has(number, resource: attempt.resource, at: moment)
         }
     }
 
@@ -107,7 +108,7 @@ extension Checker {
             showsKeys(of: index)
             ? hold.touchedBy != nil || hasOtherLists
             : findings.breaches.contains {
-                $0.assumption.explanations(.overlap) && isInForce($0, since: hold.grantedAt)
+                $0.assumption.canExplain(.overlap) && isInForce($0, since: hold.grantedAt)
             }
         if !isExcusable { findings.unexplainedGrants += 1 }
     }

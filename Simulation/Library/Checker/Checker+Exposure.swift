@@ -18,7 +18,7 @@ extension Checker {
             options.hasShortQuarantine
         else { return }
         let client = clients[hold.client]
-        let without = NodeSet(client.view).filter { !nodes[$0].has(hold.attempt, hold.resource, at: moment) }
+        let without = NodeSet(client.view).filter { !nodes[$0].has(hold.attempt, resource: hold.resource, at: moment) }
         let lost = shortKeys(of: index, at: moment).intersection(attempts[Int(hold.attempt)].forgottenOn)
         // The loss must make the difference.
         guard client.margin(without: without.subtracting(lost)) > 0 else { return }
@@ -44,12 +44,14 @@ extension Checker {
     /// No attempt outlasts the quarantine. A slower one could be exposed before it has a lease that can reclaim.
     mutating func checkLength(ofGranted attempt: Int) {
         guard evidence == .everything, options.toleratesAmnesia else { return }
-        checked(.quarantine)
+        countCheck(.quarantine)
         let client = attempts[attempt].client
         let length = clientTime(client) - attempts[attempt].began
         guard length >= options.quarantineTimes(of: client).shortest else { return }
         violate(
             .quarantine,
-            "\(name(Int32(attempt))) was granted after \(Format.length(length.count)), which outlasts the quarantine")
+            message:
+                "\(name(Int32(attempt))) was granted after \(Format.length(length.count)), which outlasts the quarantine"
+        )
     }
 }

@@ -74,13 +74,14 @@ extension Checker {
         let hold = holders.all[index]
         guard let token = hold.fencingToken else {
             guard hold.client < options.fencedClients else { return }
-            return violate(.answers, "\(client: hold.client) asked for a fencing token and was granted none")
+            return violate(.answers, message: "\(client: hold.client) asked for a fencing token and was granted none")
         }
-        checked(.fencingRange)
+        countCheck(.fencingRange)
         if token > Limits.fencingProposal + Self.longestChain {
             violate(
                 .fencingRange,
-                "\(name(ofHold: index)) was granted the token \(token), which is higher than any clock or counter")
+                message:
+                    "\(name(ofHold: index)) was granted the token \(token), which is higher than any clock or counter")
         }
         let began = beganAt(index)
         let proposal = min(callers[hold.caller].request.wall?.microseconds ?? 0, Limits.fencingProposal)
@@ -91,7 +92,7 @@ extension Checker {
         var highestLost: Int64 = -1
         for earlier in fencing.grants[resource] {
             let isOrdered = earlier.grantedAt <= began || earlier.token == token
-            checked(isOrdered ? .fencingOrder : .fencingOvertaken)
+            countCheck(isOrdered ? .fencingOrder : .fencingOvertaken)
             if earlier.isLost {
                 highestLost = max(highestLost, earlier.token)
             } else if isOrdered {
@@ -104,7 +105,7 @@ extension Checker {
                 oracle,
                 violatedAssumption: violatedAssumption(
                     for: oracle, between: earlier.hold, index, isNumberLost: isNumberLost),
-                lossStory(of: earlier, on: resource)
+                message: lossStory(of: earlier, on: resource)
                     + "\(name(ofHold: index)) asked at \(seconds(began)) and was granted the token \(token); "
                     + "\(name(ofHold: earlier.hold)) had been granted \(earlier.token) at "
                     + seconds(earlier.grantedAt))

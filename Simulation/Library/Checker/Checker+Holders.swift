@@ -4,7 +4,7 @@ import RedlockCore
 
 /// A lease and its holder's belief in it. The belief lasts from the grant until the release, the loss or the end of the
 /// lease, whichever is first.
-struct Hold: Sendable {
+struct ObservedLease: Sendable {
     let caller: Int
     let client: Int
     let resource: Int
@@ -42,7 +42,7 @@ struct Hold: Sendable {
 
 /// All leases, and those in which a holder believes now.
 struct Holders: Sendable {
-    var all: [Hold] = []
+    var all: [ObservedLease] = []
     /// The open leases of each resource.
     var believers: [[Int]]
     /// The latest lease of each resource; -1 for none.
@@ -61,31 +61,32 @@ struct Holders: Sendable {
 extension Checker {
     /// Opens a lease: from now on the caller believes in it.
     mutating func openHold(
-        _ caller: Int, _ resource: Int, _ attempt: Int32, _ validUntil: Instant, _ fencingToken: Int64?
+        _ caller: Int, resource: Int, attempt: Int32, validUntil: Instant, fencingToken: Int64?
     ) {
         let client = callers[caller].client
         let index = holders.all.count
-        let end = trueTime(of: validUntil, client)
+        let end = trueTime(of: validUntil, client: client)
         holders.all.append(
-            Hold(
+            ObservedLease(
                 caller: caller, client: client, resource: resource, mode: callers[caller].request.mode,
                 names: callers[caller].request.names, attempt: attempt, fencingToken: fencingToken,
                 grantedAt: now, ticketsAtGrant: tickets, validUntil: validUntil, end: end))
         callers[caller].hold = index
         holders.latest[resource] = index
         if attempt >= 0 {
-            checked(.ownerIDReuse)
+            countCheck(.ownerIDReuse)
             let other = attempts[Int(attempt)].hold
             if other >= 0 {
                 violate(
-                    .ownerIDReuse, "\(client: client) was granted two locks with the owner ID of attempt #\(attempt)")
+                    .ownerIDReuse,
+                    message: "\(client: client) was granted two locks with the owner ID of attempt #\(attempt)")
             }
             checkLength(ofGranted: Int(attempt))
             attempts[Int(attempt)].hold = index
             // A refusal just before was that of another caller.
             attempts[Int(attempt)].endedAt = -1
         } else if evidence == .everything {
-            violate(.answers, "\(client: client) was granted a lock without an attempt")
+            violate(.answers, message: "\(client: client) was granted a lock without an attempt")
         }
         checkOverlap(index, since: now)
         if !isPlain(resource) {
@@ -97,16 +98,16 @@ extension Checker {
             checkFencing(index, on: name)
         }
         holders.believers[resource].append(index)
-        changed(resource)
+        recordDemandChange(resource)
         trace(.hold, ofHold: index)
         measure(index, at: now)
-        checks.add(.beliefEnd, index, at: end)
+        checks.add(.beliefEnd, subject: index, at: end)
     }
 
     /// Extends the end of a lease.
     mutating func extendHold(_ index: Int, to validUntil: Instant) {
         guard index >= 0, validUntil > holders.all[index].validUntil else { return }
-        checked(.resurrection)
+        countCheck(.resurrection)
         let before = holders.all[index]
         holders.all[index].validUntil = validUntil
         recomputeEnd(index)
@@ -116,54 +117,57 @@ extension Checker {
         if evidence == .everything || hold.foundInvalidAt > before.end && hold.foundInvalidAt < hold.end {
             violate(
                 .resurrection,
-                "\(name(ofHold: index)) had no valid lease from \(seconds(before.end)) on, and then was told that it was "
+                message:
+                    "\(name(ofHold: index)) had no valid lease from \(seconds(before.end)) on, and then was told that it was "
                     + "extended")
         }
         holders.all[index].isOpen = true
         holders.all[index].hasLapsed = false
         holders.believers[hold.resource].append(index)
         checkOverlap(index, since: evidence == .everything ? now : before.end)
-        checks.add(.beliefEnd, index, at: hold.end)
+        checks.add(.beliefEnd, subject: index, at: hold.end)
     }
 
     /// Reopens a belief that was closed.
     mutating func reopen(_ index: Int) {
         let hold = holders.all[index]
         holders.all[index].isOpen = true
-        holders.all[index].end = trueTime(of: hold.validUntil, hold.client)
+        holders.all[index].end = trueTime(of: hold.validUntil, client: hold.client)
         holders.believers[hold.resource].append(index)
         checkOverlap(index, since: now)
-        changed(hold.resource)
+        recordDemandChange(hold.resource)
         trace(.hold, ofHold: index)
-        checks.add(.beliefEnd, index, at: max(holders.all[index].end, now))
+        checks.add(.beliefEnd, subject: index, at: max(holders.all[index].end, now))
     }
 
     /// Computes the end anew after a change of the lease or of the holder's clock.
     mutating func recomputeEnd(_ index: Int) {
         let hold = holders.all[index]
         guard hold.isOpen || hold.hasLapsed else { return }
-        holders.all[index].end = trueTime(of: hold.validUntil, hold.client)
+        holders.all[index].end = trueTime(of: hold.validUntil, client: hold.client)
         if hold.isOpen, holders.all[index].end < hold.end {
-            checks.add(.beliefEnd, index, at: max(holders.all[index].end, now))
+            checks.add(.beliefEnd, subject: index, at: max(holders.all[index].end, now))
         }
         trace(.hold, ofHold: index)
     }
 
     mutating func beliefMayEnd(_ index: Int) {
         guard holders.all[index].isOpen else { return }
-        guard holders.all[index].end <= now else { return checks.add(.beliefEnd, index, at: holders.all[index].end) }
+        guard holders.all[index].end <= now else {
+            return checks.add(.beliefEnd, subject: index, at: holders.all[index].end)
+        }
         mark(.keyExpired)
-        close(index, at: holders.all[index].end, "expired")
+        close(index, at: holders.all[index].end, reason: "expired")
         findings.measurements.lostGrants.insert(index)
         holders.all[index].hasLapsed = true
     }
 
-    mutating func closeHold(_ index: Int, _ reason: String) {
+    mutating func closeHold(_ index: Int, reason: String) {
         guard index >= 0, holders.all[index].isOpen else { return }
-        close(index, at: now, reason)
+        close(index, at: now, reason: reason)
     }
 
-    private mutating func close(_ index: Int, at moment: Int64, _ reason: String) {
+    private mutating func close(_ index: Int, at moment: Int64, reason: String) {
         measure(index, at: min(moment, holders.all[index].end - 1))
         countExplained(index)
         measureEnd(ofHold: index, at: moment)
@@ -171,30 +175,30 @@ extension Checker {
         let resource = holders.all[index].resource
         holders.believers[resource].removeAll { $0 == index }
         if judgesProgress { checkPolling(index) }
-        changed(resource)
-        trace(.holdEnd, ofHold: index, reason)
+        recordDemandChange(resource)
+        trace(.holdEnd, ofHold: index, text: reason)
     }
 
     /// Compares a belief with all others since a moment.
     private mutating func checkOverlap(_ index: Int, since: Int64) {
         let hold = holders.all[index]
         if options.use(of: hold.resource) == .permits { return countPermits(index) }
-        checked(.overlap)
+        countCheck(.overlap)
         guard hold.end > now else { return }
         if since < now {
             for other in holders.all.indices
             where other != index && holders.all[other].resource == hold.resource && holders.all[other].grantedAt > since
             {
-                reportOverlap(other, index)
+                reportOverlap(other, index: index)
             }
         }
         for other in holders.believers[hold.resource] where other != index && holders.all[other].end > now {
-            reportOverlap(other, index)
+            reportOverlap(other, index: index)
             measure(other, at: now)
         }
     }
 
-    private mutating func reportOverlap(_ other: Int, _ index: Int) {
+    private mutating func reportOverlap(_ other: Int, index: Int) {
         // Readers hold beside each other.
         guard holders.all[index].mode != .shared || holders.all[other].mode != .shared else { return }
         let names = holders.all[index].names
@@ -206,8 +210,9 @@ extension Checker {
         holders.overlaps.append(([other, index], now))
         violate(
             .overlap, violatedAssumption: violatedAssumption,
-            "\(name(ofHold: index)) was granted lock \(resource) while the lease of \(name(ofHold: other)) was valid until \(end)"
-                + doubleVoters(other, index))
+            message:
+                "\(name(ofHold: index)) was granted lock \(resource) while the lease of \(name(ofHold: other)) was valid until \(end)"
+                + doubleVoters(other, index: index))
     }
 }
 
@@ -227,7 +232,7 @@ extension Checker {
         let view = clients[hold.client].view
         var gone = NodeSet()
         for node in view where nodes[node].isUp {
-            if !nodes[node].has(hold.attempt, hold.resource, at: moment), mayVote(node, at: moment) {
+            if !nodes[node].has(hold.attempt, resource: hold.resource, at: moment), mayVote(node, at: moment) {
                 gone.insert(node)
             }
         }
@@ -235,7 +240,7 @@ extension Checker {
     }
 
     private mutating func checkMargin(_ index: Int, gone: NodeSet, of view: [Int], at moment: Int64) {
-        checked(.quorumMargin)
+        countCheck(.quorumMargin)
         let margin = clients[holders.all[index].client].margin(without: gone)
         findings.leastMargin = min(findings.leastMargin ?? margin, margin)
         if margin == 1 { mark(.keyOutlivedByLease) }
@@ -245,7 +250,8 @@ extension Checker {
         guard !isKnown(.quorumMargin, isExplained: violatedAssumption != nil) else { return }
         keep(
             .quorumMargin, violatedAssumption: violatedAssumption,
-            "\(name(ofHold: index)) had a valid lease on lock \(Format.letter(holders.all[index].resource)), but \(gone.count) of "
+            message:
+                "\(name(ofHold: index)) had a valid lease on lock \(Format.letter(holders.all[index].resource)), but \(gone.count) of "
                 + "\(Format.count(view.count, "node")) lacked its key, so a second holder was possible", at: moment)
     }
 
@@ -259,7 +265,7 @@ extension Checker {
 
     /// Checks a look at a node's keys, for histories that show only looks. It counts for each holder that believed in
     /// its lease during the whole look.
-    mutating func recordLook(_ node: Int, _ since: Int64) {
+    mutating func recordLook(_ node: Int, since: Int64) {
         // A node that is quarantined gives nobody its vote.
         let isInQuarantine =
             nodes[node].forgotAt <= now && now < nodes[node].forgotAt + options.recoveryLength
@@ -270,7 +276,7 @@ extension Checker {
                 guard hold.attempt >= 0, hold.grantedAt <= since, now < hold.end else { continue }
                 let view = clients[hold.client].view
                 guard view.contains(node) else { continue }
-                if isInQuarantine || nodes[node].has(hold.attempt, resource, at: now) {
+                if isInQuarantine || nodes[node].has(hold.attempt, resource: resource, at: now) {
                     holders.all[index].missedOn.remove(node)
                 } else {
                     holders.all[index].missedOn.insert(node)

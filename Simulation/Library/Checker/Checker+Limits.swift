@@ -14,22 +14,23 @@ extension Checker {
     mutating func checkMaximumHold(_ caller: Int) {
         guard evidence == .everything, let maximum = callers[caller].request.maximumHold, let began = began(caller)
         else { return }
-        checked(.limits)
+        countCheck(.limits)
         let beyond = holders.all[callers[caller].hold].validUntil - (began + maximum)
         guard beyond > .zero else { return }
         violate(
             .limits,
-            "\(name(attempt(of: caller))) may hold for \(Format.length(maximum.count)), and its lease is valid for "
+            message:
+                "\(name(attempt(of: caller))) may hold for \(Format.length(maximum.count)), and its lease is valid for "
                 + "\(Format.length(beyond.count)) longer")
     }
 
     /// Checks a loss by maximum hold: the request must have one, and the lease must end with it.
-    mutating func checkEnd(_ caller: Int, _ validUntil: Instant) {
+    mutating func checkEnd(_ caller: Int, validUntil: Instant) {
         guard evidence == .everything, let began = began(caller) else { return }
-        checked(.limits)
+        countCheck(.limits)
         let name = name(attempt(of: caller))
         guard let maximum = callers[caller].request.maximumHold else {
-            return violate(.limits, "\(name) lost its lease by a maximum hold that it had not asked for")
+            return violate(.limits, message: "\(name) lost its lease by a maximum hold that it had not asked for")
         }
         let early = began + maximum - validUntil
         // The attempt may begin before a connection is there and the command is sent. Doubt makes the attempt older,
@@ -37,29 +38,29 @@ extension Checker {
         guard early > Nanoseconds(options.nodeTimeout + options.connectTimeout),
             clients[callers[caller].client].shownStop == nil, faults.allSatisfy({ $0.kind != .clientClockJump })
         else { return }
-        violate(.limits, "\(name) lost its lease by its maximum hold, \(Format.length(early.count)) too early")
+        violate(.limits, message: "\(name) lost its lease by its maximum hold, \(Format.length(early.count)) too early")
     }
 
     /// Checks the number of attempts, with each attempt and with each number that a caller gets.
-    mutating func checkAttempts(_ caller: Int, _ count: Int) {
+    mutating func checkAttempts(_ caller: Int, count: Int) {
         guard let most = callers[caller].request.maximumAttempts else { return }
-        checked(.limits)
+        countCheck(.limits)
         guard count > most else { return }
         violate(
             .limits,
-            "\(client: callers[caller].client) made \(count) attempts for a request that may make \(most)")
+            message: "\(client: callers[caller].client) made \(count) attempts for a request that may make \(most)")
     }
 
     /// Checks an extension: a TTL that is shorter than the rest of the lease must not shorten it.
     mutating func checkExtension(_ caller: Int, to validUntil: Instant) {
         let hold = callers[caller].hold
         guard evidence == .everything, hold >= 0 else { return }
-        checked(.limits)
+        countCheck(.limits)
         let before = holders.all[hold]
         guard validUntil < before.validUntil, !before.isInDoubt else { return }
         violate(
             .limits,
-            "\(name(ofHold: hold)) was told that it was extended, until "
+            message: "\(name(ofHold: hold)) was told that it was extended, until "
                 + "\(Format.length((before.validUntil - validUntil).count)) before its end")
     }
 }
@@ -94,11 +95,11 @@ extension Checker {
         let overdue = clients[client].overdue
         clients[client].overdue = []
         for (index, gain) in overdue {
-            checked(.clockWatch)
+            countCheck(.clockWatch)
             guard holders.all[index].isOpen, holders.all[index].end > now else { continue }
             violate(
                 .clockWatch,
-                "the wall clock of \(client: client) gained \(Format.length(gain)) on its boot clock, and "
+                message: "the wall clock of \(client: client) gained \(Format.length(gain)) on its boot clock, and "
                     + "\(name(ofHold: index)) still relies on a lease that may have expired")
         }
     }
@@ -113,12 +114,12 @@ extension Checker {
             return recomputeEnd(hold)
         }
         guard holders.all[hold].isOpen else { return }
-        closeHold(hold, "shortened after a clock jump")
+        closeHold(hold, reason: "shortened after a clock jump")
         holders.all[hold].isInDoubt = true
     }
 
     /// Records that a quorum has extended the lease in doubt, so it was held all the time.
-    mutating func endDoubt(_ caller: Int, _ validUntil: Instant) {
+    mutating func endDoubt(_ caller: Int, validUntil: Instant) {
         let hold = callers[caller].hold
         guard hold >= 0, holders.all[hold].isInDoubt else { return }
         holders.all[hold].isInDoubt = false
@@ -133,7 +134,7 @@ extension Checker {
         guard options.watchesClocks, evidence == .everything, attempt >= 0, let stop = clients[client].shownStop,
             attempts[Int(attempt)].start <= stop.at
         else { return }
-        checked(.clockWatch)
+        countCheck(.clockWatch)
         // On the client's clock, which did not count the stop. One millisecond for the resolution of the wall clock.
         let latest =
             attempts[Int(attempt)].began + Nanoseconds(attempts[Int(attempt)].ttl - stop.length) + .milliseconds(1)
@@ -141,7 +142,8 @@ extension Checker {
         guard beyond > .zero else { return }
         violate(
             .clockWatch,
-            "\(name(attempt)) was granted a lease that is valid for \(Format.length(beyond.count)) longer than its ttl "
+            message:
+                "\(name(attempt)) was granted a lease that is valid for \(Format.length(beyond.count)) longer than its ttl "
                 + "less the \(Format.length(stop.length)) for which the client's machine was stopped, as its wall clock "
                 + "had shown")
     }

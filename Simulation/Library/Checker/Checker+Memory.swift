@@ -12,8 +12,8 @@ extension Checker {
         options.toleratesAmnesia && now < nodes[node].forgotAt + dangerAfterLoss
     }
 
-    mutating func recordMet(_ client: Int, _ node: Int, _ handshake: Handshake, _ connection: UInt32) {
-        let link = linkIndex(client, node)
+    mutating func recordMet(_ client: Int, node: Int, handshake: Handshake, connection: UInt32) {
+        let link = linkIndex(client, node: node)
         let isFirstSight = links[link].metAt < clients[client].beganAt
         links[link].metAt = now
         if connection != 0 {
@@ -37,7 +37,7 @@ extension Checker {
         }
         (links[link].recordID, links[link].incarnation) = (record?.id, facts.incarnation)
         guard facts.name ?? nodes[node].run == nodes[node].run || connection != 0 else { return }
-        if nodes[node].metAt <= nodes[node].faults.last, isQuiet(client, node, since: now - grace) {
+        if nodes[node].metAt <= nodes[node].faults.last, isQuiet(client, node: node, since: now - grace) {
             nodes[node].metAt = now
         }
         // The record may be from before the loss.
@@ -58,21 +58,24 @@ extension Checker {
     /// A client that has seen a node's record vanish asks it for no new lock.
     mutating func checkQuarantine(of node: Int, in attempt: Int) {
         let client = attempts[attempt].client
-        let vanishedAt = links[linkIndex(client, node)].vanishedAt
+        let vanishedAt = links[linkIndex(client, node: node)].vanishedAt
         guard evidence == .everything, vanishedAt > clients[client].beganAt, vanishedAt < attempts[attempt].start,
             clockRatesAgree
         else { return }
-        checked(.quarantine)
-        let waited = clientTime(client) - links[linkIndex(client, node)].vanishedOnClock
+        countCheck(.quarantine)
+        let waited = clientTime(client) - links[linkIndex(client, node: node)].vanishedOnClock
         guard waited.count < options.shortestQuarantine / 10 * 9 else { return }
-        violate(.quarantine, "\(client: client) asked \(node: node) for a lock, although it had seen its record vanish")
+        violate(
+            .quarantine,
+            message: "\(client: client) asked \(node: node) for a lock, although it had seen its record vanish")
     }
 
     /// Whether the client may have the node in quarantine, also because of something that a history does not show.
     func mayBeInQuarantine(_ node: Int, for client: Int) -> Bool {
         now
             < max(
-                nodes[node].doubtfulUntil, clients[client].doubtsNodesUntil, links[linkIndex(client, node)].mayWaitUntil
+                nodes[node].doubtfulUntil, clients[client].doubtsNodesUntil,
+                links[linkIndex(client, node: node)].mayWaitUntil
             )
     }
 
@@ -80,13 +83,15 @@ extension Checker {
     mutating func checkRecovery(of node: Int, for client: Int, until end: Int64) {
         let scene = nodes[node]
         guard findings.breaches.isEmpty, activeFaults == 0, scene.metAt > lastFaultAt else { return }
-        checked(.recovery)
+        countCheck(.recovery)
         // A client that was still on a deposed primary knows of later locks, and starts the quarantine anew.
         let latest = scene.metAt + options.longestQuarantine + SimulationOptions.confirmationLifetime
         guard end > latest, clients[client].beganAt > scene.metAt else { return }
         violate(
             .recovery,
-            "a new process of \(client: client) waits for \(node: node) until \(seconds(end)), beyond one quarantine")
+            message:
+                "a new process of \(client: client) waits for \(node: node) until \(seconds(end)), beyond one quarantine"
+        )
     }
 
     /// A lease that renews itself is not lost to restarts and failovers, if its client is connected to the nodes in time. A
@@ -104,7 +109,7 @@ extension Checker {
         // A renewal is repeated after a tenth of the TTL at most, and a reclaim takes a second round trip.
         let connectedBy = hold.end - now > options.ttl / 2 ? now : now - options.ttl / 10 - 4 * options.nodeTimeout
         let isEntitled = clients[client].view.allSatisfy { node in
-            let link = links[linkIndex(client, node)]
+            let link = links[linkIndex(client, node: node)]
             return link.connection != 0 && link.readyAt <= connectedBy && nodes[node].isUp
                 && nodes[node].staleKeyAt < start - options.ttl
         }
@@ -116,6 +121,6 @@ extension Checker {
         guard isEntitled, onlyRestarts, hadTime, isPlain(hold.resource) || options.persistence == .none else { return }
         violate(
             .retention,
-            "\(name(ofHold: index)) lost its lock, although nodes only restarted and it was connected to all")
+            message: "\(name(ofHold: index)) lost its lock, although nodes only restarted and it was connected to all")
     }
 }

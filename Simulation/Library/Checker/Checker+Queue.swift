@@ -67,11 +67,12 @@ extension Checker {
         if callers[caller].hold >= 0 { turns[resource].holdersChangedAt = now }
         if callers[caller].phase != .waiting, !isRelease { turns[resource].movedAt[callers[caller].client] = now }
         if let since = turns[resource].idleSince {
-            checked(.idle)
+            countCheck(.idle)
             if now - since > handOverBound {
                 violate(
                     .idle,
-                    "lock \(Format.letter(resource)) was free for the caller that had waited longest, and nobody got it for "
+                    message:
+                        "lock \(Format.letter(resource)) was free for the caller that had waited longest, and nobody got it for "
                         + Format.length(now - since))
             }
         }
@@ -121,11 +122,12 @@ extension Checker {
                 other.request.deadline - clientTime(other.client) < Nanoseconds(arrivalBound) || isHopeless(other)
             let hasGivenWay = other.request.mode == .several && now - other.askedAt >= Limits.firstReservation.count
             guard isHead, hasEntries, !isEnding, !hasGivenWay, other.request.maximumAttempts == nil else { continue }
-            checked(.overtaking)
+            countCheck(.overtaking)
             guard other.askedAt + orderMargin(of: other) + errorAtStart(winner) < winner.askedAt else { continue }
             violate(
                 .overtaking,
-                "\(client: winner.client) was granted lock \(Format.letter(resource)), and \(client: other.client) had asked "
+                message:
+                    "\(client: winner.client) was granted lock \(Format.letter(resource)), and \(client: other.client) had asked "
                     + "\(Format.length(winner.askedAt - other.askedAt)) earlier")
         }
     }
@@ -146,7 +148,8 @@ extension Checker {
         else { return }
         violate(
             .idle,
-            "\(client: loser.client) was refused a free name that \(client: waiter.client) had kept reserved for "
+            message:
+                "\(client: loser.client) was refused a free name that \(client: waiter.client) had kept reserved for "
                 + Format.length(now - waiter.askedAt))
     }
 
@@ -158,12 +161,13 @@ extension Checker {
         if !wasOutvoted || loser.request.maximumAttempts != nil || others.contains(where: { $0.phase != .waiting }) {
             (turns[resource].leftAt, turns[resource].refusedClient) = (now, nil)
         } else if turns[resource].leftAt + arrivalBound < loser.askedAt {
-            checked(.winner)
+            countCheck(.winner)
             turns[resource].refusedClient = loser.client
         }
         guard others.isEmpty, let client = turns[resource].refusedClient.take() else { return }
         violate(
             .winner,
-            "\(client: client) was refused lock \(Format.letter(resource)), which was free, and nobody else got it")
+            message:
+                "\(client: client) was refused lock \(Format.letter(resource)), which was free, and nobody else got it")
     }
 }

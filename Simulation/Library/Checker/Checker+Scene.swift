@@ -60,7 +60,7 @@ struct NodeScene: Sendable {
 
     /// Whether the node has the key of an attempt.
     @inline(__always)
-    func has(_ attempt: Int32, _ resource: Int, at time: Int64) -> Bool {
+    func has(_ attempt: Int32, resource: Int, at time: Int64) -> Bool {
         live(resource, at: time)?.attempt == attempt
     }
 
@@ -71,7 +71,7 @@ struct NodeScene: Sendable {
         return clock.time(of: (key.expiresAt + 1) * 1_000_000)
     }
 
-    mutating func set(_ key: Key?, _ resource: Int, at time: Int64) {
+    mutating func set(_ key: Key?, resource: Int, at time: Int64) {
         if key == nil { freedAt[resource] = freeSince(resource, at: time) ?? time }
         keys[resource] = key
     }
@@ -255,22 +255,25 @@ struct ClockReadings: Sendable {
 // MARK: - Records
 
 extension Checker {
-    func linkIndex(_ client: Int, _ node: Int) -> Int { client * options.nodes + node }
+    func linkIndex(_ client: Int, node: Int) -> Int { client * options.nodes + node }
     func clientTime(_ client: Int) -> Instant { Instant(nanoseconds: clients[client].clock.reading(at: now)) }
-    func trueTime(of instant: Instant, _ client: Int) -> Int64 { clients[client].clock.time(of: instant.nanoseconds) }
+    func trueTime(of instant: Instant, client: Int) -> Int64 { clients[client].clock.time(of: instant.nanoseconds) }
 
     mutating func follow(_ what: HistoryRecord.What) {
         switch what {
         case .sent(let operation, let attempt, let client, let node):
-            recordSent(operation, attempt, client, node)
+            recordSent(operation, attempt: attempt, client: client, node: node)
         case .executed(
             let operation, let effect, let attempt, let client, let node, let resource, let connection, let key):
-            recordExecuted(operation, effect, attempt, client, node, resource, connection, key)
-        case .replied(let client, let node, let count): recordReplies(count, client, node)
-        case .attempt(let number, let client, let resource, let ttl): recordAttempt(number, client, resource, ttl)
+            recordExecuted(
+                operation, effect: effect, attempt: attempt, client: client, node: node, resource: resource,
+                connection: connection, key: key)
+        case .replied(let client, let node, let count): recordReplies(count, client: client, node: node)
+        case .attempt(let number, let client, let resource, let ttl):
+            recordAttempt(number, client: client, resource: resource, ttl: ttl)
         case .met(let client, let node, let handshake, let connection):
-            recordMet(client, node, handshake, connection)
-        case .looked(let node, let since): recordLook(node, since)
+            recordMet(client, node: node, handshake: handshake, connection: connection)
+        case .looked(let node, let since): recordLook(node, since: since)
         default: recordRare(what)
         }
     }
@@ -289,59 +292,61 @@ extension Checker {
             recordPromise(operation, of: Int(attempt), on: node)
             recordLostKey(of: Int(attempt), on: node)
         case .nodeDeposed(let node):
-            for client in clients.indices { endConnection(client, node) }
+            for client in clients.indices { endConnection(client, node: node) }
             // Without the quarantine, nothing keeps clients of the old and of the new primary apart.
             if !options.toleratesAmnesia { breach(.oneNodeList) }
-        case .connectionEnded(let client, let node): endConnection(client, node)
-        case .key(let node, let resource, let key, let cause): recordKey(node, resource, key, cause)
+        case .connectionEnded(let client, let node): endConnection(client, node: node)
+        case .key(let node, let resource, let key, let cause):
+            recordKey(node, resource: resource, key: key, cause: cause)
         case .keysLost(let node, let cause):
-            checkLostKey(node, cause)
+            checkLostKey(node, cause: cause)
             if cause == .restart, options.toleratesAmnesia { recordDataLoss(of: node, asOf: now) }
         case .nodeStopped, .nodeServes, .nodePaused, .nodeIsReplica, .nodeForgot, .nodeClock: recordNode(what)
-        case .numberLost(_, let resource, let number): recordNumberLost(what, resource, number)
+        case .numberLost(_, let resource, let number): recordNumberLost(what, resource: resource, number: number)
         case .clientBegan, .clientEnded, .clientClock, .clientPaused, .clientShutsDown: recordClient(what)
         case .turnBegan(let client, let last): recordTurn(client, last: last)
         case .turnEnded(let client): checkOverdue(client)
         case .noProgress(let text):
-            checked(.progress)
-            violate(.progress, text)
+            countCheck(.progress)
+            violate(.progress, message: text)
         case .faultBegan(let index): recordFault(index, isBeginning: true)
         case .faultEnded(let index): recordFault(index, isBeginning: false)
         case .healed: restartWaits()
         case .broke(let assumption): breach(assumption)
-        case .writeSent(let grant, let plannedAt, let isHeldUp): recordWriteSent(grant, plannedAt, isHeldUp)
+        case .writeSent(let grant, let plannedAt, let isHeldUp):
+            recordWriteSent(grant, plannedAt: plannedAt, isHeldUp: isHeldUp)
         case .writeArrived(let grant, let checkedAt, let isAccepted):
             recordWrite(grant, checkedAt: checkedAt, isAccepted: isAccepted)
-        case .strangeExpiry(let node, let resource, let left): recordStrangeExpiry(node, resource, left)
-        case .keyLeft(let node, let resource, let left): recordKeyLeft(node, resource, left)
+        case .strangeExpiry(let node, let resource, let left): recordStrangeExpiry(node, resource: resource, left: left)
+        case .keyLeft(let node, let resource, let left): recordKeyLeft(node, resource: resource, left: left)
         case .starved(let resources):
-            checked(.liveness)
-            violate(.liveness, "these locks were not granted after the last fault: \(resources)")
+            countCheck(.liveness)
+            violate(.liveness, message: "these locks were not granted after the last fault: \(resources)")
         case .canary:
-            checked(.canary)
-            violate(.canary, "the canary always fails")
+            countCheck(.canary)
+            violate(.canary, message: "the canary always fails")
         }
     }
 
-    private mutating func endConnection(_ client: Int, _ node: Int) {
-        let link = linkIndex(client, node)
+    private mutating func endConnection(_ client: Int, node: Int) {
+        let link = linkIndex(client, node: node)
         (links[link].connection, links[link].readyAt, links[link].underWay) = (0, Clock.never, 0)
         links[link].readings.pending = nil
     }
 
     /// The reading of a client's clock at an earlier time, at its current rate.
-    func instant(_ time: Int64, _ client: Int) -> Instant {
+    func instant(_ time: Int64, client: Int) -> Instant {
         Instant(nanoseconds: clients[client].clock.reading(at: time))
     }
 
     // MARK: Commands
 
-    private mutating func recordSent(_ operation: Command.Operation, _ attempt: Int32, _ client: Int, _ node: Int) {
-        links[linkIndex(client, node)].underWay += 1
+    private mutating func recordSent(_ operation: Command.Operation, attempt: Int32, client: Int, node: Int) {
+        links[linkIndex(client, node: node)].underWay += 1
         guard attempt >= 0 else { return }
         switch operation {
         case .verb(.acquire):
-            checkToken(attempt, client, node)
+            checkToken(attempt, client: client, node: node)
             checkQuarantine(of: node, in: Int(attempt))
         case .verb(.release):
             // An operator's release does not end the attempt: its client does not know of it.
@@ -354,19 +359,19 @@ extension Checker {
     }
 
     private mutating func recordExecuted(
-        _ operation: Command.Operation, _ effect: HistoryRecord.Effect, _ attempt: Int32, _ client: Int, _ node: Int,
-        _ resource: Int, _ connection: UInt32, _ key: HistoryRecord.Key?
+        _ operation: Command.Operation, effect: HistoryRecord.Effect, attempt: Int32, client: Int, node: Int,
+        resource: Int, connection: UInt32, key: HistoryRecord.Key?
     ) {
-        let link = linkIndex(client, node)
+        let link = linkIndex(client, node: node)
         if case .verb(.acquire) = operation, links[link].connection == connection { nodes[node].askedAt = now }
         if case .replaceRecord = operation { nodes[node].recordedAt = now }
-        recordClockReading(operation, client, node, connection)
+        recordClockReading(operation, client: client, node: node, connection: connection)
         guard resource >= 0 else { return }
         if case .verb(.release(.lock)) = operation { checkMinimumHold(leftBy: attempt) }
-        guard isPlain(resource) else { return recordUse(effect, attempt, node, resource) }
-        checkOwnership(effect, operation, attempt, node)
+        guard isPlain(resource) else { return recordUse(effect, attempt: attempt, node: node, resource: resource) }
+        checkOwnership(effect, operation: operation, attempt: attempt, node: node)
         if case .deleted(let owner) = effect, owner >= 0, attempts[Int(owner)].client != client {
-            checkLostKey(node, .unseen)
+            checkLostKey(node, cause: .unseen)
         }
         if case .set = effect, attempt >= 0, case let hold = attempts[Int(attempt)].hold, hold >= 0 {
             markIfTouched(hold, at: now)
@@ -389,7 +394,7 @@ extension Checker {
             }
             nodes[node].keys[resource] = state
         } else if nodes[node].keys[resource] != nil {
-            nodes[node].set(nil, resource, at: now)
+            nodes[node].set(nil, resource: resource, at: now)
         }
         switch effect {
         case .set:
@@ -397,7 +402,7 @@ extension Checker {
             attempts[Int(attempt)].setOn.insert(node)
             attempts[Int(attempt)].goneFrom.remove(node)
             if attempts[Int(attempt)].endedAt >= 0 { mark(.lateSetAfterRelease) }
-        case .missing: recordMissing(attempt, node)
+        case .missing: recordMissing(attempt, node: node)
         case .errorReply: nodes[node].erredAt = now
         case .none, .created, .raised, .numbered, .deleted, .left, .partlySet: break
         }
@@ -406,10 +411,10 @@ extension Checker {
     // MARK: Nodes
 
     private mutating func recordKey(
-        _ node: Int, _ resource: Int, _ key: HistoryRecord.Key?, _ cause: HistoryRecord.Cause
+        _ node: Int, resource: Int, key: HistoryRecord.Key?, cause: HistoryRecord.Cause
     ) {
         guard isPlain(resource) else {
-            if cause != .expired { recordForgotten(node, resource) }
+            if cause != .expired { recordForgotten(node, resource: resource) }
             return
         }
         let before = nodes[node].live(resource, at: now)
@@ -422,12 +427,12 @@ extension Checker {
                 key.map { $0.attempt == before.attempt && $0.expiresAt >= before.expiresAt } ?? false
             if isKept { return }
             if cause != .expired { measureAll() }
-            checkLostKey(node, cause)
+            checkLostKey(node, cause: cause)
             if cause == .restart, options.toleratesAmnesia, before.attempt >= 0 {
                 recordLostKey(of: Int(before.attempt), on: node)
             }
         }
-        nodes[node].set(state, resource, at: now)
+        nodes[node].set(state, resource: resource, at: now)
     }
 
     private mutating func recordNode(_ what: HistoryRecord.What) {
@@ -443,7 +448,7 @@ extension Checker {
         case .nodeForgot(let node, let time):
             recordDataLoss(of: node, asOf: time)
             doubt(node)
-        case .nodeClock(let node, let clock, let step): recordClock(node, clock, step)
+        case .nodeClock(let node, let clock, let step): recordClock(node, clock: clock, step: step)
         default: break
         }
     }
@@ -460,7 +465,7 @@ extension Checker {
     private mutating func recordClient(_ what: HistoryRecord.What) {
         switch what {
         case .clientBegan(let client, let clock, let wall):
-            endProcess(client, "made anew")
+            endProcess(client, reason: "made anew")
             clients[client].isDown = false
             clients[client].isShuttingDown = false
             clients[client].life += 1
@@ -470,18 +475,18 @@ extension Checker {
             clients[client].wall = wall
             clients[client].gain = 0
             clients[client].unseenStop = nil
-            for node in 0..<options.nodes { links[linkIndex(client, node)].readings = ClockReadings() }
+            for node in 0..<options.nodes { links[linkIndex(client, node: node)].readings = ClockReadings() }
             updateRates()
             if options.rollout != nil {
                 clients[client].lists = options.lists(of: client, at: now).map { NodeSet($0) }
                 restartWaits()
             }
         case .clientEnded(let client, let reason):
-            endProcess(client, reason)
+            endProcess(client, reason: reason)
             clients[client].isDown = true
         case .clientClock(let client, let clock, let wall):
             measureAll()
-            recordClocks(client, clock, wall)
+            recordClocks(client, clock: clock, wall: wall)
             updateRates()
             checkLostNumbers()
             for index in holders.open() where holders.all[index].client == client { recomputeEnd(index) }
@@ -499,19 +504,19 @@ extension Checker {
     }
 
     /// Ends a process: its leases no longer count, and it gets no more answers.
-    private mutating func endProcess(_ client: Int, _ reason: String) {
+    private mutating func endProcess(_ client: Int, reason: String) {
         let open = holders.open().filter { holders.all[$0].client == client }
         if !open.isEmpty, reason == HistoryRecord.crashed { mark(.clientCrashedHolding) }
         findings.measurements.lostGrants.formUnion(open)
-        for index in open { closeHold(index, reason) }
+        for index in open { closeHold(index, reason: reason) }
         for caller in callers.indices where callers[caller].client == client {
             callers[caller] = CallerScene(client: client)
         }
         for resource in 0..<options.resources {
             endAttempt(Int(latestAttempt[client * options.resources + resource]))
-            changed(resource)
+            recordDemandChange(resource)
         }
-        for node in nodes.indices { links[linkIndex(client, node)].recordID = nil }
+        for node in nodes.indices { links[linkIndex(client, node: node)].recordID = nil }
     }
 
     // MARK: Faults
@@ -543,7 +548,7 @@ extension Checker {
             }
         case .link:
             for client in fault.clients {
-                for node in fault.nodes { update(&links[linkIndex(client, node)].faults) }
+                for node in fault.nodes { update(&links[linkIndex(client, node: node)].faults) }
             }
         }
         guard evidence == .everything else { return }
@@ -551,8 +556,8 @@ extension Checker {
     }
 
     /// Whether nothing went wrong with the client, the node, and the link between them.
-    func isQuiet(_ client: Int, _ node: Int, since time: Int64) -> Bool {
+    func isQuiet(_ client: Int, node: Int, since time: Int64) -> Bool {
         clients[client].faults.isQuiet(since: time) && nodes[node].faults.isQuiet(since: time)
-            && links[linkIndex(client, node)].faults.isQuiet(since: time)
+            && links[linkIndex(client, node: node)].faults.isQuiet(since: time)
     }
 }

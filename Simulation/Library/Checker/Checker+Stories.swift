@@ -4,7 +4,7 @@ import RedlockCore
 
 extension Checker {
     /// A clause for each node that granted both leases, with the fault that made it do so.
-    func doubleVoters(_ other: Int, _ index: Int) -> String {
+    func doubleVoters(_ other: Int, index: Int) -> String {
         let (first, second) = (holders.all[other], holders.all[index])
         guard first.attempt >= 0, second.attempt >= 0 else { return "" }
         let earlier = attempts[Int(first.attempt)]
@@ -30,7 +30,7 @@ extension Checker {
         let writer = name(ofHold: grant)
         return "a write of \(writer) arrived after a later grant, to \(name(ofHold: latest)) at "
             + "\(seconds(holders.all[latest].grantedAt)); \(writer) had checked its lease at \(seconds(checkedAt))"
-            + (writes.delays[grant].map { ", and then \($0)" } ?? doubleVoters(grant, latest))
+            + (writes.delays[grant].map { ", and then \($0)" } ?? doubleVoters(grant, index: latest))
     }
 
     /// Why a write left its process late, or will arrive late.

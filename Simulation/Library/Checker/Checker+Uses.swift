@@ -3,7 +3,7 @@ import RedlockCore
 // Locks that are more than one holder at a time. Their keys are not checked, but what clients are told is.
 
 /// A minimum hold: nobody may get the resource for a time, though nobody holds it.
-struct Reservation: Sendable {
+struct ObservedMinimumHold: Sendable {
     let attempt: Int32
     let since: Int64
     let until: Int64
@@ -17,7 +17,7 @@ struct Reservation: Sendable {
 struct UseRecords: Sendable {
     /// The nodes in whose keys a release left something, for the attempt that did so last.
     var left: (attempt: Int32, nodes: NodeSet) = (-1, NodeSet())
-    var reservations: [Reservation] = []
+    var reservations: [ObservedMinimumHold] = []
     /// For look-up only.
     var runs: [Int64: RunHistory] = [:]
     /// When a node last forgot something of this resource.
@@ -28,7 +28,7 @@ extension Checker {
     func isPlain(_ resource: Int) -> Bool { options.use(of: resource) == .plain }
 
     /// Notes the effect of a command on a resource that is not a plain lock.
-    mutating func recordUse(_ effect: HistoryRecord.Effect, _ attempt: Int32, _ node: Int, _ resource: Int) {
+    mutating func recordUse(_ effect: HistoryRecord.Effect, attempt: Int32, node: Int, resource: Int) {
         switch effect {
         case .left:
             if uses[resource].left.attempt != attempt { uses[resource].left = (attempt, NodeSet()) }
@@ -39,15 +39,15 @@ extension Checker {
             }
         case .errorReply: nodes[node].erredAt = now
         case .partlySet:
-            checked(.allOrNone)
-            violate(.allOrNone, "\(node: node) set some of the names that \(name(attempt)) wants, and not all")
-        case .set: if options.use(of: resource) == .several { checked(.allOrNone) }
+            countCheck(.allOrNone)
+            violate(.allOrNone, message: "\(node: node) set some of the names that \(name(attempt)) wants, and not all")
+        case .set: if options.use(of: resource) == .several { countCheck(.allOrNone) }
         case .none, .created, .raised, .numbered, .deleted, .missing: break
         }
     }
 
     /// Notes that a node may have forgotten what a release left there.
-    mutating func recordForgotten(_ node: Int, _ resource: Int) {
+    mutating func recordForgotten(_ node: Int, resource: Int) {
         uses[resource].forgotAt = now
         uses[resource].left.nodes.remove(node)
         for index in uses[resource].reservations.indices {
@@ -60,7 +60,7 @@ extension Checker {
     mutating func recordKept(_ caller: Int) {
         guard let minimum = callers[caller].request.minimumHold, callers[caller].wasValid else { return }
         let attempt = attempt(of: caller)
-        checked(.minimumHold)
+        countCheck(.minimumHold)
         guard attempt >= 0, works.contains(attempt), activeFaults == 0, lastFaultAt <= attempts[Int(attempt)].start
         else {
             return
@@ -78,13 +78,14 @@ extension Checker {
 
     /// Checks the number of holders that believe in a permit.
     mutating func countPermits(_ index: Int) {
-        checked(.permits)
+        countCheck(.permits)
         let resource = holders.all[index].resource
         let others = holders.believers[resource].filter { $0 != index && holders.all[$0].end > now }
         guard holders.all[index].end > now, others.count >= options.permits else { return }
         violate(
             .permits,
-            "\(name(ofHold: index)) holds lock \(Format.letter(resource)) beside \(others.count) others, and it has "
+            message:
+                "\(name(ofHold: index)) holds lock \(Format.letter(resource)) beside \(others.count) others, and it has "
                 + "\(options.permits) permits")
     }
 
@@ -100,12 +101,12 @@ extension Checker {
             else {
                 continue
             }
-            checked(.passing)
+            countCheck(.passing)
             let wait = start - caller.askedAt
             guard wait > passingBound else { continue }
             violate(
                 .passing,
-                "\(name(hold.attempt)) was let in as a reader of lock \(Format.letter(hold.resource)), and "
+                message: "\(name(hold.attempt)) was let in as a reader of lock \(Format.letter(hold.resource)), and "
                     + "\(client: caller.client) had waited to write for \(Format.length(wait))")
         }
     }
@@ -127,7 +128,7 @@ extension Checker {
         guard until > now else { return }
         let told = uses[resource].left
         uses[resource].reservations.append(
-            Reservation(
+            ObservedMinimumHold(
                 attempt: attempt, since: now, until: until,
                 rememberedBy: told.attempt == attempt ? told.nodes : NodeSet(),
                 isForgotten: uses[resource].forgotAt >= attempts[Int(attempt)].start))
@@ -141,7 +142,7 @@ extension Checker {
             guard !reservation.isForgotten || reservation.rememberedBy.count >= options.quorum else { continue }
             violate(
                 .minimumHold,
-                "lock \(Format.letter(resource)) was to be held by \(name(reservation.attempt)) until "
+                message: "lock \(Format.letter(resource)) was to be held by \(name(reservation.attempt)) until "
                     + "\(seconds(reservation.until)), and was granted by \(name(attempt))")
         }
     }

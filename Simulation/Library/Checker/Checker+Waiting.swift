@@ -27,7 +27,7 @@ extension Checker {
         if !isStarving || waits[resource].since < 0 { waits[resource].triedAt = now }
         if isStarving { checkWakeUp(resource) }
         waits[resource].since = isStarving ? now : -1
-        if isStarving { checked(waits[resource].attempts > 20 ? .livelock : .liveness) }
+        if isStarving { countCheck(waits[resource].attempts > 20 ? .livelock : .liveness) }
         checkWait(resource)
     }
 
@@ -45,7 +45,8 @@ extension Checker {
         let isSplit = attempts > 20
         violate(
             isSplit ? .livelock : .liveness,
-            "lock \(Format.letter(resource)) was wanted and free for \(wait) without any fault, and nobody got it"
+            message:
+                "lock \(Format.letter(resource)) was wanted and free for \(wait) without any fault, and nobody got it"
                 + (isSplit ? " in some \(attempts) attempts: the votes keep splitting" : ""))
     }
 
@@ -69,7 +70,7 @@ extension Checker {
     /// Checks wake-ups while a resource is wanted and nobody believes in a lease of it.
     private mutating func checkWakeUp(_ resource: Int) {
         guard isPlain(resource), options.lyingQueues == 0 else { return }
-        checked(.lostWakeUp)
+        countCheck(.lostWakeUp)
         let since = waits[resource].triedAt
         // A process that is replaced may not have delivered its last release.
         let hasFaults = !faults.isEmpty || options.rollout != nil || options.processLifetime > 0
@@ -82,7 +83,8 @@ extension Checker {
         }
         violate(
             .lostWakeUp,
-            "lock \(Format.letter(resource)) was wanted, and free on a quorum since \(seconds(free)), and nobody tried "
+            message:
+                "lock \(Format.letter(resource)) was wanted, and free on a quorum since \(seconds(free)), and nobody tried "
                 + "to get it for \(Format.length(now - max(since, free)))")
     }
 
@@ -110,7 +112,7 @@ extension Checker {
     // MARK: Attempts
 
     /// Records the first appearance of an owner ID.
-    mutating func recordAttempt(_ number: Int32, _ client: Int, _ resource: Int, _ ttl: Int64) {
+    mutating func recordAttempt(_ number: Int32, client: Int, resource: Int, ttl: Int64) {
         let index = client * options.resources + resource
         let last = Int(latestAttempt[index])
         // A process tries for only one of its callers at a time, so its last attempt is over. A lease ends with its
@@ -129,11 +131,11 @@ extension Checker {
         }
         guard evidence == .everything else { return }
         if !callers.contains(where: { $0.client == client && $0.resource == resource && $0.phase == .waiting }) {
-            violate(.answers, "\(client: client) sent an acquire that no request asked for")
+            violate(.answers, message: "\(client: client) sent an acquire that no request asked for")
         }
         if options.workersPerClient == 1 {
             callers[client].attempts += 1
-            checkAttempts(client, callers[client].attempts)
+            checkAttempts(client, count: callers[client].attempts)
         }
         waits[resource].triedAt = now
         for hold in holders.believers[resource] { holders.all[hold].attemptsOfOthers += 1 }
@@ -149,7 +151,7 @@ extension Checker {
         else {
             return
         }
-        checked(.polling)
+        countCheck(.polling)
         let length = now - holders.all[index].grantedAt
         let requests = Int64(callers.count { $0.ticket > 0 }) + Int64(tickets - holders.all[index].ticketsAtGrant)
         let expiries = length * 3 / max(options.shortestTTL / 2, 1) + 1
@@ -158,7 +160,7 @@ extension Checker {
         guard holders.all[index].attemptsOfOthers > allowed else { return }
         violate(
             .polling,
-            "while \(name(ofHold: index)) held lock \(Format.letter(holders.all[index].resource)) for "
+            message: "while \(name(ofHold: index)) held lock \(Format.letter(holders.all[index].resource)) for "
                 + "\(Format.length(length)), others tried \(holders.all[index].attemptsOfOthers) times")
     }
 
@@ -166,7 +168,7 @@ extension Checker {
     mutating func checkTurn(_ caller: Int) {
         // Callers that want different names of several do not wait for each other.
         guard options.workersPerClient > 1, callers[caller].request.names == 0 else { return }
-        checked(.order)
+        countCheck(.order)
         let client = callers[caller].client
         for other in callers.indices
         where other != caller && callers[other].client == client && callers[other].resource == callers[caller].resource
@@ -175,7 +177,8 @@ extension Checker {
             guard callers[other].phase == .waiting, callers[other].ticket < callers[caller].ticket else { continue }
             violate(
                 .order,
-                "\(client: client) was granted lock \(Format.letter(callers[caller].resource)) for a task that had come "
+                message:
+                    "\(client: client) was granted lock \(Format.letter(callers[caller].resource)) for a task that had come "
                     + "after another which still waits for it")
         }
     }

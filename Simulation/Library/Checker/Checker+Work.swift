@@ -22,17 +22,21 @@ extension Checker {
             uses[resource].runs[run] = history
             // The guarantee needs nodes that keep the record.
             guard valuesLostAt < history.since else { return }
-            checked(.once)
+            countCheck(.once)
             guard history.hasSucceeded || history.attempts > SimulationOptions.jobAttempts else { return }
             let past = history.hasSucceeded ? "had succeeded" : "had used up its attempts"
-            violate(.once, "\(name(attempt(of: caller))) began a run of job \(Format.letter(resource)) that \(past)")
+            violate(
+                .once,
+                message: "\(name(attempt(of: caller))) began a run of job \(Format.letter(resource)) that \(past)")
         }
     }
 
     /// Checks a release that leaves a minimum hold.
     mutating func checkMinimumHold(leftBy attempt: Int32) {
         guard attempt >= 0 else { return }
-        checked(.work)
-        if !works.contains(attempt) { violate(.work, "\(name(attempt)) left a minimum hold, and its work never began") }
+        countCheck(.work)
+        if !works.contains(attempt) {
+            violate(.work, message: "\(name(attempt)) left a minimum hold, and its work never began")
+        }
     }
 }

@@ -19,7 +19,7 @@ extension Checker {
     private var writeTolerance: Int64 { evidence == .everything ? 0 : SimulationOptions.milliseconds(5) }
 
     /// Records that a write leaves its process. If the process paused since the check, the check is worth nothing.
-    mutating func recordWriteSent(_ grant: Int, _ plannedAt: Int64, _ isHeldUp: Bool) {
+    mutating func recordWriteSent(_ grant: Int, plannedAt: Int64, isHeldUp: Bool) {
         guard isHeldUp || now > plannedAt + writeTolerance else { return }
         let client = holders.all[grant].client
         writes.delays[grant] = delayStory(of: client, isHeldUp: isHeldUp)
@@ -32,24 +32,24 @@ extension Checker {
         let isLate = latest >= 0 && holders.all[latest].grantedAt > hold.grantedAt
         guard isAccepted else {
             findings.measurements.fencedWrites += 1
-            trace(.fencedWrite, ofHold: grant, "the resource refused a write with an old fencing token")
+            trace(.fencedWrite, ofHold: grant, text: "the resource refused a write with an old fencing token")
             return mark(.writeFenced)
         }
         if hold.fencingToken != nil { checkOrder(grant) }
         // Between two holders with tokens only the order counts: the first write of the later holder shuts the earlier
         // one out.
         guard hold.fencingToken == nil || latest >= 0 && holders.all[latest].fencingToken == nil else { return }
-        checked(.staleWrite)
+        countCheck(.staleWrite)
         guard isLate else { return }
         measureStaleWrite(of: grant)
         violate(
             .staleWrite, violatedAssumption: violatedAssumption(for: .staleWrite, between: grant, latest),
-            lateWriteStory(of: grant, checkedAt: checkedAt, after: latest))
+            message: lateWriteStory(of: grant, checkedAt: checkedAt, after: latest))
     }
 
     private mutating func measureStaleWrite(of grant: Int) {
         findings.measurements.staleWrites += 1
-        trace(.staleWrite, ofHold: grant, "the resource accepted a stale write")
+        trace(.staleWrite, ofHold: grant, text: "the resource accepted a stale write")
     }
 
     /// Checks whether a holder that asked after this one was granted has written before it.
@@ -59,14 +59,14 @@ extension Checker {
         guard let latest = fencing.grant(of: writes.latestFencedHold[hold.resource], on: hold.resource) else {
             return writes.latestFencedHold[hold.resource] = writer
         }
-        checked(.outOfOrderWrite)
+        countCheck(.outOfOrderWrite)
         if latest.began > own.grantedAt {
             measureStaleWrite(of: writer)
             violate(
                 .outOfOrderWrite,
                 violatedAssumption: violatedAssumption(
                     for: .outOfOrderWrite, isNumberLost: isExcusable(latest, after: own)),
-                lossStory(of: own, on: hold.resource)
+                message: lossStory(of: own, on: hold.resource)
                     + "the resource accepted a write of \(name(ofHold: writer)), granted at \(seconds(own.grantedAt)), after "
                     + "one of \(name(ofHold: latest.hold)), which asked for the lock only at \(seconds(latest.began))")
         }

@@ -114,7 +114,7 @@ package struct Checker: Sendable {
         }
         updateOutage()
         // The run came to its end, so the promise of progress is kept.
-        checked(.progress)
+        countCheck(.progress)
         guard judgesProgress else { return }
         for resource in waits.indices { tallyWait(resource) }
         checkAnswers()
@@ -166,7 +166,7 @@ package struct Findings: Sendable {
 extension Checker {
     /// Counts that an oracle checked something.
     @inline(__always)
-    mutating func checked(_ oracle: Oracle) {
+    mutating func countCheck(_ oracle: Oracle) {
         if judges(oracle) { findings.checked[oracle.index] += 1 }
     }
 
@@ -176,18 +176,18 @@ extension Checker {
     mutating func mark(_ mark: Mark) { findings.marks.insert(mark) }
 
     /// Records a broken promise. For each oracle, the first with a violated assumption and the first without are kept.
-    mutating func violate(_ oracle: Oracle, _ message: String) {
-        violate(oracle, violatedAssumption: violatedAssumption(for: oracle), message)
+    mutating func violate(_ oracle: Oracle, message: String) {
+        violate(oracle, violatedAssumption: violatedAssumption(for: oracle), message: message)
     }
 
     /// Records a broken promise that this broken assumption explains; nil if there is none.
-    mutating func violate(_ oracle: Oracle, violatedAssumption: Breach?, _ message: String) {
+    mutating func violate(_ oracle: Oracle, violatedAssumption: Breach?, message: String) {
         guard judges(oracle), !isKnown(oracle, isExplained: violatedAssumption != nil) else { return }
-        keep(oracle, violatedAssumption: violatedAssumption, message, at: now)
+        keep(oracle, violatedAssumption: violatedAssumption, message: message, at: now)
     }
 
     /// Adds a violation to the findings and to the trace.
-    mutating func keep(_ oracle: Oracle, violatedAssumption: Breach?, _ message: String, at moment: Int64) {
+    mutating func keep(_ oracle: Oracle, violatedAssumption: Breach?, message: String, at moment: Int64) {
         if violatedAssumption == nil { findings.isViolated = true }
         findings.violations.append(
             Violation(oracle: oracle, at: moment, message: message, violatedAssumption: violatedAssumption))
@@ -210,7 +210,7 @@ extension Checker {
 
     func seconds(_ time: Int64) -> String { time < Clock.never ? Format.seconds(time) : "its clock resumes" }
 
-    mutating func trace(_ kind: TraceRecord.Kind, ofHold index: Int, _ text: String = "") {
+    mutating func trace(_ kind: TraceRecord.Kind, ofHold index: Int, text: String = "") {
         guard isTracing else { return }
         let hold = holders.all[index]
         trace.append(

@@ -93,7 +93,9 @@ extension Checker {
     /// Requests that come at a rate count from their arrival, even if no client gets to ask for their lock.
     mutating func expectArrivals(of schedule: Schedule) {
         guard let load = options.load, load.interval != nil else { return }
-        for request in load.requests(in: schedule) { checks.add(.requestArrival, request.resource, at: request.at) }
+        for request in load.requests(in: schedule) {
+            checks.add(.requestArrival, subject: request.resource, at: request.at)
+        }
     }
 
     mutating func measureArrival() {

@@ -19,7 +19,7 @@ struct AttemptNumbers: Sendable {
     /// The latest attempt of a client on a resource; -1 if there is none.
     func latest(of client: Int, on resource: Int) -> Int32 { latest[client * resources + resource] }
 
-    mutating func makeLatest(_ number: Int32, _ client: Int, _ resource: Int) {
+    mutating func makeLatest(_ number: Int32, client: Int, resource: Int) {
         latest[client * resources + resource] = number
     }
 

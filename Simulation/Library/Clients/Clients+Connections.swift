@@ -6,20 +6,20 @@ internal import RedlockNodeModel
 extension Clients {
     /// Opens a connection from the client to a node.
     func dial(
-        _ client: Int, _ nodeOfClient: Int, _ id: ConnectionID, for role: Connection.Role, _ network: inout Network,
-        _ timeline: inout Timeline
+        _ client: Int, nodeOfClient: Int, id: ConnectionID, for role: Connection.Role, network: inout Network,
+        timeline: inout Timeline
     ) {
         network.dial(
-            client, processes[client].view[nodeOfClient], nodeOfClient: nodeOfClient, id, for: role,
-            &timeline)
+            client, node: processes[client].view[nodeOfClient], nodeOfClient: nodeOfClient, id: id, for: role,
+            timeline: &timeline)
     }
 
     func send(
-        _ command: Command, from client: Int, to nodeOfClient: Int, attempt: Int32, _ network: inout Network,
-        _ timeline: inout Timeline
+        _ command: Command, from client: Int, to nodeOfClient: Int, attempt: Int32, network: inout Network,
+        timeline: inout Timeline
     ) {
         let node = processes[client].view[nodeOfClient]
-        let index = network.links[network.link(client, node)].connection
+        let index = network.links[network.link(client, node: node)].connection
         guard index >= 0 else { return }
         timeline.outcome.commands += 1
         timeline.record(.sent(command.operation, attempt: attempt, client: client, node: node))
@@ -29,38 +29,38 @@ extension Clients {
                 command.words)
         }
         network.send(
-            .command(command, attempt: attempt), over: index, after: options.writeDelay, &timeline
+            .command(command, attempt: attempt), over: index, after: options.writeDelay, timeline: &timeline
         )
     }
 
     /// Closes the client's connection for commands.
-    func hangUp(_ client: Int, _ nodeOfClient: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    func hangUp(_ client: Int, nodeOfClient: Int, network: inout Network, timeline: inout Timeline) {
         let node = processes[client].view[nodeOfClient]
-        let link = network.link(client, node)
+        let link = network.link(client, node: node)
         guard network.links[link].connection >= 0 else { return }
-        network.closeByClient(network.links[link].connection, &timeline)
+        network.closeByClient(network.links[link].connection, timeline: &timeline)
         network.links[link].connection = -1
         timeline.record(.connectionEnded(client: client, node: node))
     }
 
     func subscribe(
-        _ isWanted: Bool, _ key: [UInt8], _ client: Int, _ nodeOfClient: Int, _ network: inout Network,
-        _ timeline: inout Timeline
+        _ isWanted: Bool, key: [UInt8], client: Int, nodeOfClient: Int, network: inout Network,
+        timeline: inout Timeline
     ) {
-        let index = network.links[network.link(client, processes[client].view[nodeOfClient])].listener
+        let index = network.links[network.link(client, node: processes[client].view[nodeOfClient])].listener
         guard index >= 0 else { return }
         timeline.outcome.commands += 1
-        network.send(.subscribe(isWanted, resource: SimulatedNode.resource(of: key)), over: index, &timeline)
+        network.send(.subscribe(isWanted, resource: SimulatedNode.resource(of: key)), over: index, timeline: &timeline)
     }
 
     /// Closes the client's connection for subscriptions, or for a confirmation. Later messages over it are dropped.
     func hangUp(
-        _ role: Connection.Role, _ client: Int, _ nodeOfClient: Int, _ network: inout Network,
-        _ timeline: inout Timeline
+        _ role: Connection.Role, client: Int, nodeOfClient: Int, network: inout Network,
+        timeline: inout Timeline
     ) {
-        let link = network.link(client, processes[client].view[nodeOfClient])
+        let link = network.link(client, node: processes[client].view[nodeOfClient])
         guard network.links[link][role] >= 0 else { return }
-        network.closeByClient(network.links[link][role], &timeline)
+        network.closeByClient(network.links[link][role], timeline: &timeline)
         network.links[link][role] = -1
     }
 }
@@ -69,7 +69,7 @@ extension Clients {
 
 extension Clients {
     /// Takes the messages that have arrived at a client over a connection.
-    mutating func receive(over index: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func receive(over index: Int, network: inout Network, timeline: inout Timeline) {
         network.connections[index].toClient.isScheduled = false
         let client = network.connections[index].client
         let link = network.link(of: index)
@@ -77,7 +77,7 @@ extension Clients {
         while network.connections[index].generation == generation,
             let arrival = network.connections[index].toClient.nextArrival
         {
-            if arrival > timeline.now { return network.scheduleToClient(index, &timeline) }
+            if arrival > timeline.now { return network.scheduleToClient(index, timeline: &timeline) }
             if network.links[link].blocksToClient > 0 {
                 return network.connections[index].toClient.block(at: timeline.now)
             }
@@ -87,12 +87,14 @@ extension Clients {
             }
             // The kernel keeps the message until the process runs.
             if processes[client].pauses > 0 { return }
-            take(network.connections[index].toClient.messages.popFirst()!.message, index, &network, &timeline)
+            take(
+                network.connections[index].toClient.messages.popFirst()!.message, index: index, network: &network,
+                timeline: &timeline)
         }
     }
 
     private mutating func take(
-        _ message: Connection.ToClient, _ index: Int, _ network: inout Network, _ timeline: inout Timeline
+        _ message: Connection.ToClient, index: Int, network: inout Network, timeline: inout Timeline
     ) {
         let client = network.connections[index].client
         let node = network.connections[index].node
@@ -107,11 +109,11 @@ extension Clients {
                         client: client, node: node, handshake,
                         connection: network.connections[index].serial))
             }
-            feed(.connected(node: nodeOfClient, id, handshake), to: client, &network, &timeline)
+            feed(.connected(node: nodeOfClient, id, handshake), to: client, network: &network, timeline: &timeline)
         case .reply(let reply):
             var replies = [reply]
-            popReplies(index, &network, at: timeline.now, into: &replies)
-            record(replies, client, node, &timeline)
+            popReplies(index, network: &network, at: timeline.now, into: &replies)
+            record(replies, client: client, node: node, timeline: &timeline)
             if replies.count > 1 { timeline.mark(.answersTogether) }
             for reply in replies {
                 // With one worker it is the acquire of the held lock.
@@ -120,10 +122,12 @@ extension Clients {
                 }
                 timeline.trace(.reply, client: client, node: node, reply.answer.words)
             }
-            feed(.answers(node: nodeOfClient, id, replies.map(\.answer)), to: client, &network, &timeline)
+            feed(
+                .answers(node: nodeOfClient, id, replies.map(\.answer)), to: client, network: &network,
+                timeline: &timeline)
         case .push(let push):
             timeline.trace(.reply, client: client, node: node, push.words)
-            feed(.pushed(node: nodeOfClient, id, push), to: client, &network, &timeline)
+            feed(.pushed(node: nodeOfClient, id, push), to: client, network: &network, timeline: &timeline)
         case .closed(let reason):
             let isRefused = reason == Connection.refusal
             let link = network.link(of: index)
@@ -133,13 +137,13 @@ extension Clients {
             network.free(index)
             feed(
                 .disconnected(node: nodeOfClient, id, reason: reason, kind: isRefused ? .refused : .unreachable),
-                to: client, &network, &timeline)
+                to: client, network: &network, timeline: &timeline)
         }
     }
 
     /// Removes the replies that have arrived by now. They are read together.
     private func popReplies(
-        _ index: Int, _ network: inout Network, at now: Int64, into replies: inout [Connection.Reply]
+        _ index: Int, network: inout Network, at now: Int64, into replies: inout [Connection.Reply]
     ) {
         while network.connections[index].toClient.nextArrival ?? .max <= now,
             case .reply(let reply) = network.connections[index].toClient.messages.first?.message
@@ -150,7 +154,7 @@ extension Clients {
     }
 
     private func record(
-        _ replies: [Connection.Reply], _ client: Int, _ node: Int, _ timeline: inout Timeline
+        _ replies: [Connection.Reply], client: Int, node: Int, timeline: inout Timeline
     ) {
         timeline.record(.replied(client: client, node: node, count: replies.count))
         for reply in replies {

@@ -19,14 +19,14 @@ struct SimulatedJob: Sendable {
 extension Clients {
     /// Begins the work under a lease, unless it has begun. False if it never begins: the lease is lost, or it is one of every
     /// seven that are stopped together with their grant.
-    mutating func beginWork(_ worker: Int, _ network: inout Network, _ timeline: inout Timeline) -> Bool {
+    mutating func beginWork(_ worker: Int, network: inout Network, timeline: inout Timeline) -> Bool {
         guard !workers[worker].hasWorked, let lock = workers[worker].lock else { return true }
         guard options.scripted || !workers[worker].isLost && !workers[worker].requests.isMultiple(of: 7) else {
             return false
         }
         workers[worker].hasWorked = true
         timeline.record(.work(caller: worker, .began))
-        feed(.beginWork(lock), to: workers[worker].client, &network, &timeline)
+        feed(.beginWork(lock), to: workers[worker].client, network: &network, timeline: &timeline)
         return true
     }
 
@@ -44,50 +44,50 @@ extension Clients {
         return SimulatedJob(machine: machine, run: now / period)
     }
 
-    mutating func stepJob(_ worker: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func stepJob(_ worker: Int, network: inout Network, timeline: inout Timeline) {
         guard let job = workers[worker].job, let action = job.action else { return }
         let time = clientTime(workers[worker].client, at: timeline.now)
         let isValid = !workers[worker].isLost && !workers[worker].isInDoubt && time < workers[worker].validUntil
         guard isValid || workers[worker].hasWorked, job.retriesLeft > 0 else {
-            return release(worker, &network, &timeline)
+            return release(worker, network: &network, timeline: &timeline)
         }
         switch action {
-        case .askNodes, .retry: askNodes(forJobOf: worker, &network, &timeline)
+        case .askNodes, .retry: askNodes(forJobOf: worker, network: &network, timeline: &timeline)
         case .work where !workers[worker].hasWorked:
             workers[worker].hasWorked = true
             timeline.record(.work(caller: worker, .beganRun(job.run)))
-            plan(worker, in: max(workers[worker].holdUntil - timeline.now, 1), &timeline)
+            plan(worker, in: max(workers[worker].holdUntil - timeline.now, 1), timeline: &timeline)
         case .work:
             let succeeds = isValid && workers[worker].random.chance(perMille: 500)
             let outcome: RunAttempt.Outcome = succeeds ? .succeeded : .failed(reason: "")
             let now = wallClock(of: workers[worker].client, at: timeline.now) / 1_000
             workers[worker].job?.outcome = outcome
             workers[worker].job?.machine.finish(outcome, at: now)
-            askNodes(forJobOf: worker, &network, &timeline)
+            askNodes(forJobOf: worker, network: &network, timeline: &timeline)
         case .release, .decline:
             if job.outcome == .succeeded, isValid {
                 timeline.record(.work(caller: worker, .storedSuccess(run: job.run)))
             }
-            release(worker, &network, &timeline)
+            release(worker, network: &network, timeline: &timeline)
         }
     }
 
-    private mutating func askNodes(forJobOf worker: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    private mutating func askNodes(forJobOf worker: Int, network: inout Network, timeline: inout Timeline) {
         guard let request = workers[worker].job?.machine.nodeRequest else { return }
         let id = nextAdminRequest()
         workers[worker].job?.action = nil
         workers[worker].job?.nodeRequest = id
-        feed(.adminRequest(id, request), to: workers[worker].client, &network, &timeline)
+        feed(.adminRequest(id, request), to: workers[worker].client, network: &network, timeline: &timeline)
     }
 
     /// Passes the answers to the job that has asked. Nobody waits for the answer to an operator.
-    mutating func receive(_ answers: [AdminRequest.Answers], to id: AdminRequestID, _ timeline: inout Timeline) {
+    mutating func receive(_ answers: [AdminRequest.Answers], to id: AdminRequestID, timeline: inout Timeline) {
         guard let worker = workers.firstIndex(where: { $0.phase == .held && $0.job?.nodeRequest == id }) else { return }
         let action = workers[worker].job?.machine.receive(answers)
         workers[worker].job?.action = action
-        guard case .retry = action else { return plan(worker, in: 1, &timeline) }
+        guard case .retry = action else { return plan(worker, in: 1, timeline: &timeline) }
         workers[worker].job?.retriesLeft -= 1
-        plan(worker, in: options.retryDelay, &timeline)
+        plan(worker, in: options.retryDelay, timeline: &timeline)
     }
 
     mutating func nextAdminRequest() -> AdminRequestID {

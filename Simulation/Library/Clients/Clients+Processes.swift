@@ -5,19 +5,19 @@ import RedlockCore
 // MARK: - Pauses
 
 extension Clients {
-    /// Pauses the process, until ``resume(_:_:_:)``. Its clocks continue.
-    mutating func pause(_ client: Int, _ timeline: inout Timeline) {
+    /// Pauses the process, until ``resume(_:network:timeline:)``. Its clocks continue.
+    mutating func pause(_ client: Int, timeline: inout Timeline) {
         if hasOpenHold(client, at: timeline.now) { timeline.mark(.clientPausedHolding) }
         processes[client].pauses += 1
         timeline.record(.clientPaused(client, true))
     }
 
     /// Pauses the process because its machine sleeps. Some clocks do not count this time.
-    mutating func suspend(_ client: Int, _ timeline: inout Timeline) {
-        pause(client, &timeline)
+    mutating func suspend(_ client: Int, timeline: inout Timeline) {
+        pause(client, timeline: &timeline)
         guard mutant?.clock == .blindToSuspend else { return }
         processes[client].clock.stop(at: timeline.now)
-        clockChanged(of: client, &timeline)
+        handleClockChange(of: client, timeline: &timeline)
     }
 
     private func hasOpenHold(_ client: Int, at time: Int64) -> Bool {
@@ -29,57 +29,59 @@ extension Clients {
 
     /// Ends a pause. If no other is in force, the process runs again: its timer and the data in its sockets come in
     /// random order, its tasks last.
-    mutating func resume(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func resume(_ client: Int, network: inout Network, timeline: inout Timeline) {
         processes[client].pauses -= 1
         timeline.record(.clientPaused(client, false))
         guard processes[client].pauses == 0 else { return }
         if processes[client].clock.isStopped {
             processes[client].clock.start(at: timeline.now)
-            clockChanged(of: client, &timeline)
+            handleClockChange(of: client, timeline: &timeline)
         }
         let timerFirst = processes[client].random.chance(perMille: 500)
-        if timerFirst { fireDueTimer(client, &timeline) }
-        network.deliverWaiting(toClient: client, &timeline)
-        if !timerFirst { fireDueTimer(client, &timeline) }
+        if timerFirst { fireDueTimer(client, timeline: &timeline) }
+        network.deliverWaiting(toClient: client, timeline: &timeline)
+        if !timerFirst { fireDueTimer(client, timeline: &timeline) }
         let deferred = processes[client].deferred
         processes[client].deferred = []
-        for item in deferred { timeline.add(item.kind, Int(item.subject), item.number, at: timeline.now) }
+        for item in deferred {
+            timeline.add(item.kind, subject: Int(item.subject), number: item.number, at: timeline.now)
+        }
     }
 
-    private mutating func fireDueTimer(_ client: Int, _ timeline: inout Timeline) {
+    private mutating func fireDueTimer(_ client: Int, timeline: inout Timeline) {
         guard processes[client].timerIsDue else { return }
         processes[client].timerIsDue = false
-        timeline.add(.timer, client, processes[client].timerNumber, at: timeline.now)
+        timeline.add(.timer, subject: client, number: processes[client].timerNumber, at: timeline.now)
     }
 
     /// Stops the client's virtual machine: the process does not run, and its clocks stand still.
-    mutating func stopMachine(_ client: Int, _ timeline: inout Timeline) {
-        pause(client, &timeline)
+    mutating func stopMachine(_ client: Int, timeline: inout Timeline) {
+        pause(client, timeline: &timeline)
         processes[client].stops += 1
         guard processes[client].stops == 1 else { return }
         processes[client].stoppedAt = timeline.now
         processes[client].clock.stop(at: timeline.now)
         processes[client].wall.stop(at: timeline.now)
-        clockChanged(of: client, &timeline)
+        handleClockChange(of: client, timeline: &timeline)
     }
 
     /// Starts the virtual machine again. Its wall clock is behind until it is corrected after the delay.
     mutating func startMachine(
-        _ client: Int, wallIsRightAfter delay: Int64, _ network: inout Network, _ timeline: inout Timeline
+        _ client: Int, wallIsRightAfter delay: Int64, network: inout Network, timeline: inout Timeline
     ) {
         processes[client].stops -= 1
         if processes[client].stops == 0 {
             processes[client].clock.start(at: timeline.now)
             processes[client].wall.start(at: timeline.now)
             processes[client].wallIsBehind += timeline.now - processes[client].stoppedAt
-            clockChanged(of: client, &timeline)
+            handleClockChange(of: client, timeline: &timeline)
             if delay == 0 {
-                putWallRight(client, &timeline)
+                putWallRight(client, timeline: &timeline)
             } else {
-                timeline.add(.wallPutRight, client, at: timeline.now + delay)
+                timeline.add(.wallPutRight, subject: client, at: timeline.now + delay)
             }
         }
-        resume(client, &network, &timeline)
+        resume(client, network: &network, timeline: &timeline)
     }
 }
 
@@ -87,31 +89,31 @@ extension Clients {
 
 extension Clients {
     /// Corrects the wall clock in one step, as time synchronisation does.
-    mutating func putWallRight(_ client: Int, _ timeline: inout Timeline) {
+    mutating func putWallRight(_ client: Int, timeline: inout Timeline) {
         guard processes[client].wallIsBehind > 0, processes[client].stops == 0 else { return }
         processes[client].wall.jump(by: processes[client].wallIsBehind, at: timeline.now)
         processes[client].wallIsBehind = 0
-        clockChanged(of: client, &timeline)
+        handleClockChange(of: client, timeline: &timeline)
     }
 
     /// Sets the wall clock forward or back.
-    mutating func jump(_ client: Int, by amount: Int64, _ timeline: inout Timeline) {
+    mutating func jump(_ client: Int, by amount: Int64, timeline: inout Timeline) {
         processes[client].wall.jump(by: amount, at: timeline.now)
-        clockChanged(of: client, &timeline)
+        handleClockChange(of: client, timeline: &timeline)
     }
 
     /// Sets the rate of both clocks, in parts per billion off true time.
-    mutating func setRate(_ client: Int, _ rate: Int64, _ timeline: inout Timeline) {
+    mutating func setRate(_ client: Int, rate: Int64, timeline: inout Timeline) {
         processes[client].clock.setRate(rate, at: timeline.now)
         processes[client].wall.setRate(rate, at: timeline.now)
-        clockChanged(of: client, &timeline)
+        handleClockChange(of: client, timeline: &timeline)
     }
 
     /// Must be called after every change of the client's clocks.
-    private mutating func clockChanged(of client: Int, _ timeline: inout Timeline) {
+    private mutating func handleClockChange(of client: Int, timeline: inout Timeline) {
         processes[client].hasOtherClocks = true
         timeline.record(.clientClock(client, clock: clock(of: client), wall: processes[client].wall))
-        resetTimer(client, &timeline)
+        resetTimer(client, timeline: &timeline)
     }
 }
 
@@ -119,45 +121,45 @@ extension Clients {
 
 extension Clients {
     /// Kills the process. Its kernel closes the connections, and no lock is released.
-    mutating func crash(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func crash(_ client: Int, network: inout Network, timeline: inout Timeline) {
         guard !processes[client].isDown else { return }
-        abandonEverything(client, HistoryRecord.crashed, &timeline)
-        hangUpAll(client, &network, &timeline)
+        abandonEverything(client, reason: HistoryRecord.crashed, timeline: &timeline)
+        hangUpAll(client, network: &network, timeline: &timeline)
         processes[client].isDown = true
         timeline.trace(.client, client: client, HistoryRecord.crashed)
     }
 
     /// Shuts the coordinator down. It releases its locks, and answers all waiting callers.
-    mutating func shutDown(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func shutDown(_ client: Int, network: inout Network, timeline: inout Timeline) {
         guard !processes[client].isDown, !processes[client].isShuttingDown else { return }
         processes[client].isShuttingDown = true
         timeline.record(.clientShutsDown(client))
         timeline.mark(.shutdown)
-        if processes[client].pauses == 0 { feed(.shutdown, to: client, &network, &timeline) }
+        if processes[client].pauses == 0 { feed(.shutdown, to: client, network: &network, timeline: &timeline) }
     }
 
     /// Takes away the lock that the operator of this client has looked at, from the holder whom it had then.
-    mutating func breakLock(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func breakLock(_ client: Int, network: inout Network, timeline: inout Timeline) {
         guard let (resource, ownerID) = processes[client].seen.take(), processes[client].isRunning else { return }
         // The operator of the holder itself would stop the holder.
         let isOurs = workers.contains { worker in
             worker.client == client && worker.lock.flatMap { processes[client].engine.ownerID(of: $0) } == ownerID
         }
         guard !isOurs else { return }
-        let adminRequest = AdminRequest.release(key: SimulatedNode.key(of: resource), ownerID)
-        feed(.adminRequest(nextAdminRequest(), adminRequest), to: client, &network, &timeline)
+        let adminRequest = AdminRequest.release(key: SimulatedNode.key(of: resource), ownerID: ownerID)
+        feed(.adminRequest(nextAdminRequest(), adminRequest), to: client, network: &network, timeline: &timeline)
     }
 
-    private mutating func hangUpAll(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    private mutating func hangUpAll(_ client: Int, network: inout Network, timeline: inout Timeline) {
         for node in processes[client].view.indices {
-            hangUp(client, node, &network, &timeline)
+            hangUp(client, nodeOfClient: node, network: &network, timeline: &timeline)
             for role in [Connection.Role.subscriptions, .confirmation] {
-                hangUp(role, client, node, &network, &timeline)
+                hangUp(role, client: client, nodeOfClient: node, network: &network, timeline: &timeline)
             }
         }
     }
 
-    private mutating func abandonEverything(_ client: Int, _ reason: String, _ timeline: inout Timeline) {
+    private mutating func abandonEverything(_ client: Int, reason: String, timeline: inout Timeline) {
         timeline.record(.clientEnded(client, reason))
         for worker in workers.indices where workers[worker].client == client {
             workers[worker].phase = .gone
@@ -174,41 +176,42 @@ extension Clients {
 
     /// Replaces the process by one with the lists of nodes of this time. A process that is down starts with them
     /// anyway.
-    mutating func takeNextLists(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func takeNextLists(_ client: Int, network: inout Network, timeline: inout Timeline) {
         guard !processes[client].isDown else { return }
-        crash(client, &network, &timeline)
-        restart(client, &network, &timeline)
+        crash(client, network: &network, timeline: &timeline)
+        restart(client, network: &network, timeline: &timeline)
     }
 
     /// Replaces a short-lived process, unless it is paused or has a request, and plans its next end. Waiters that die are a fault
     /// of their own, because each keeps its turn for a while.
-    mutating func endLifetime(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {
-        timeline.add(.lifetimeOver, client, at: timeline.now + options.processLifetime)
+    mutating func endLifetime(_ client: Int, network: inout Network, timeline: inout Timeline) {
+        timeline.add(.lifetimeOver, subject: client, at: timeline.now + options.processLifetime)
         let isBusy = workers.contains { $0.client == client && $0.phase != .thinking }
         guard processes[client].isRunning, !processes[client].isShuttingDown, !isBusy else { return }
-        crash(client, &network, &timeline)
-        restart(client, &network, &timeline)
+        crash(client, network: &network, timeline: &timeline)
+        restart(client, network: &network, timeline: &timeline)
     }
 
     /// Replaces the process or its coordinator with a new one.
-    mutating func restart(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func restart(_ client: Int, network: inout Network, timeline: inout Timeline) {
         guard processes[client].isDown || processes[client].isShuttingDown else { return }
         if !processes[client].isDown {
-            abandonEverything(client, "abandoned", &timeline)
-            hangUpAll(client, &network, &timeline)
+            abandonEverything(client, reason: "abandoned", timeline: &timeline)
+            hangUpAll(client, network: &network, timeline: &timeline)
         }
         processes[client].isDown = false
         processes[client].isShuttingDown = false
         processes[client].epoch += 1
         processes[client].progress = ProgressWatch()
-        abandonEverything(client, "made anew", &timeline)
+        abandonEverything(client, reason: "made anew", timeline: &timeline)
         processes[client].view = view(of: client, at: timeline.now)
         processes[client].engine = engine(of: client, at: timeline.now)
         processes[client].votes = (0, false)
         processes[client].lastTurn = nil
-        processes[client].engineRandom = Randomness(seed: schedule.seed, .engine, client, processes[client].epoch)
-        recordBeginning(of: client, &timeline)
+        processes[client].engineRandom = Randomness(
+            seed: schedule.seed, purpose: .engine, index: client, epoch: processes[client].epoch)
+        recordBeginning(of: client, timeline: &timeline)
         timeline.trace(.client, client: client, "runs")
-        start(client, &network, &timeline)
+        start(client, network: &network, timeline: &timeline)
     }
 }

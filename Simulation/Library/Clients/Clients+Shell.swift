@@ -6,18 +6,18 @@ import RedlockCore
 
 extension Clients {
     /// Starts the engine, and the workers.
-    mutating func start(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {
-        feed(.start, to: client, &network, &timeline)
+    mutating func start(_ client: Int, network: inout Network, timeline: inout Timeline) {
+        feed(.start, to: client, network: &network, timeline: &timeline)
         for worker in workers.indices where workers[worker].client == client {
             workers[worker].arrivals = arrivals?[worker].starting(at: timeline.now)
-            think(worker, &timeline)
+            think(worker, timeline: &timeline)
         }
     }
 
     /// Gives an input to the client's engine, carries out the directives that it returns, and sets the timer.
-    mutating func feed(_ event: Input, to client: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func feed(_ event: Input, to client: Int, network: inout Network, timeline: inout Timeline) {
         let time = clientTime(client, at: timeline.now)
-        let isTurnRecorded = recordTurn(client, at: time, &timeline)
+        let isTurnRecorded = recordTurn(client, at: time, timeline: &timeline)
         let wall = mutant?.clock == .withoutWall ? nil : wallClock(of: client, at: timeline.now)
         processes[client].handle(event, at: time, wall: wall, into: &directives)
         if !directives.isEmpty {
@@ -26,52 +26,63 @@ extension Clients {
             swap(&carried, &directives)
             for directive in carried {
                 recent.add(directive, of: client, at: timeline.now)
-                carryOut(directive, client, &network, &timeline)
+                carryOut(directive, client: client, network: &network, timeline: &timeline)
             }
             carried.removeAll(keepingCapacity: true)
             swap(&carried, &directives)
         }
         if options.writeDelay > 0, mutant?.ignoresLateWrites != true {
-            processes[client].engine.wroteLate(batchesSince: time, at: time + Nanoseconds(options.writeDelay))
+            processes[client].engine.recordLateWrite(batchesSince: time, at: time + Nanoseconds(options.writeDelay))
         }
         if let invariant = processes[client].engine.check() {
-            endWithoutProgress("\(client: client) broke the invariant \"\(invariant.rawValue)\"", &timeline)
+            endWithoutProgress("\(client: client) broke the invariant \"\(invariant.rawValue)\"", timeline: &timeline)
         }
         if isTurnRecorded { timeline.record(.turnEnded(client)) }
-        guard processes[client].votes == (0, true) else { return setTimer(client, &timeline) }
+        guard processes[client].votes == (0, true) else { return setTimer(client, timeline: &timeline) }
         processes[client].votes.areAwaited = false
-        feed(.votesEnded, to: client, &network, &timeline)
+        feed(.votesEnded, to: client, network: &network, timeline: &timeline)
     }
 
     private mutating func carryOut(
-        _ directive: Directive, _ client: Int, _ network: inout Network, _ timeline: inout Timeline
+        _ directive: Directive, client: Int, network: inout Network, timeline: inout Timeline
     ) {
         switch directive {
-        case .connect(let node, let connection): dial(client, node, connection, for: .commands, &network, &timeline)
+        case .connect(let node, let connection):
+            dial(client, nodeOfClient: node, id: connection, for: .commands, network: &network, timeline: &timeline)
         // The worst case: everything that was sent had left the client's machine, and arrives.
-        case .disconnect(let node, _, _): hangUp(client, node, &network, &timeline)
+        case .disconnect(let node, _, _): hangUp(client, nodeOfClient: node, network: &network, timeline: &timeline)
         case .broadcast(let command, let targets, _, let awaiting):
             processes[client].votes.inFlight += awaiting.count
             if case .raise = command.verb {
                 timeline.mark(.fencingTokenRaised)
             }
-            let attempt = attempt(of: command, client, &timeline)
-            for node in targets { send(command, from: client, to: node, attempt: attempt, &network, &timeline) }
-        case .listen(let node, let connection): dial(client, node, connection, for: .subscriptions, &network, &timeline)
-        case .stopListening(let node, _): hangUp(.subscriptions, client, node, &network, &timeline)
+            let attempt = attempt(of: command, client: client, timeline: &timeline)
+            for node in targets {
+                send(command, from: client, to: node, attempt: attempt, network: &network, timeline: &timeline)
+            }
+        case .listen(let node, let connection):
+            dial(
+                client, nodeOfClient: node, id: connection, for: .subscriptions, network: &network, timeline: &timeline)
+        case .stopListening(let node, _):
+            hangUp(.subscriptions, client: client, nodeOfClient: node, network: &network, timeline: &timeline)
         case .beginConfirmation(let node, let connection):
-            dial(client, node, connection, for: .confirmation, &network, &timeline)
-        case .endConfirmation(let node): hangUp(.confirmation, client, node, &network, &timeline)
-        case .subscribe(let key, let node): subscribe(true, key, client, node, &network, &timeline)
-        case .unsubscribe(let key, let node): subscribe(false, key, client, node, &network, &timeline)
+            dial(client, nodeOfClient: node, id: connection, for: .confirmation, network: &network, timeline: &timeline)
+        case .endConfirmation(let node):
+            hangUp(.confirmation, client: client, nodeOfClient: node, network: &network, timeline: &timeline)
+        case .subscribe(let key, let node):
+            subscribe(true, key: key, client: client, nodeOfClient: node, network: &network, timeline: &timeline)
+        case .unsubscribe(let key, let node):
+            subscribe(false, key: key, client: client, nodeOfClient: node, network: &network, timeline: &timeline)
         case .send(let command, let node):
-            send(command, from: client, to: node, attempt: attempt(of: command, client, &timeline), &network, &timeline)
+            send(
+                command, from: client, to: node, attempt: attempt(of: command, client: client, timeline: &timeline),
+                network: &network, timeline: &timeline)
         case .endParts(let parts): processes[client].votes.inFlight -= parts.count
         case .awaitVotes: processes[client].votes.areAwaited = true
         case .report(let report):
-            record(report, client, &timeline)
-            trace(report, client, &timeline)
-        case .answer(let answer): self.answer(answer, client, &timeline)
+            record(report, client: client, timeline: &timeline)
+            trace(report, client: client, timeline: &timeline)
+        case .answer(let answer): self.answer(answer, client: client, timeline: &timeline)
         case .closed:
             processes[client].isDown = true
             timeline.record(.clientEnded(client, "closed"))
@@ -81,27 +92,27 @@ extension Clients {
     // MARK: The timer
 
     /// Sets the timer. A timer for an earlier time stays, and is set again when it fires.
-    mutating func setTimer(_ client: Int, _ timeline: inout Timeline) {
+    mutating func setTimer(_ client: Int, timeline: inout Timeline) {
         let deadline = processes[client].nextDeadline
         guard deadline.nanoseconds < processes[client].timerAt, deadline < .distantFuture else { return }
         processes[client].timerAt = deadline.nanoseconds
         processes[client].timerNumber &+= 1
-        let moment = max(time(of: deadline, client), timeline.now)
+        let moment = max(time(of: deadline, client: client), timeline.now)
         guard moment < Clock.never else { return }
         let lateness = processes[client].random.below(Self.timerLateness)
-        timeline.add(.timer, client, processes[client].timerNumber, at: moment + lateness)
+        timeline.add(.timer, subject: client, number: processes[client].timerNumber, at: moment + lateness)
     }
 
     /// Dispatch timers on Linux usually come 0.1 to 1 ms late.
     private static var timerLateness: Int64 { 300_000 }
 
     /// Sets the timer anew. After a change of the client's clock, its next deadline is at another true time.
-    mutating func resetTimer(_ client: Int, _ timeline: inout Timeline) {
+    mutating func resetTimer(_ client: Int, timeline: inout Timeline) {
         processes[client].timerAt = Clock.never
-        setTimer(client, &timeline)
+        setTimer(client, timeline: &timeline)
     }
 
-    mutating func timerFired(_ client: Int, _ number: UInt32, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func timerFired(_ client: Int, number: UInt32, network: inout Network, timeline: inout Timeline) {
         guard number == processes[client].timerNumber, !processes[client].isDown else { return }
         guard processes[client].pauses == 0 else {
             processes[client].timerIsDue = true
@@ -109,24 +120,25 @@ extension Clients {
         }
         processes[client].timerAt = Clock.never
         let time = clientTime(client, at: timeline.now)
-        guard processes[client].nextDeadline <= time else { return setTimer(client, &timeline) }
-        feed(.timer(), to: client, &network, &timeline)
-        checkProgress(of: client, at: time, &timeline)
+        guard processes[client].nextDeadline <= time else { return setTimer(client, timeline: &timeline) }
+        feed(.timer(), to: client, network: &network, timeline: &timeline)
+        checkProgress(of: client, at: time, timeline: &timeline)
     }
 
     /// Checks for an idle loop after each timer event: an engine that is due again and again only asks for timers.
-    private mutating func checkProgress(of client: Int, at time: Instant, _ timeline: inout Timeline) {
+    private mutating func checkProgress(of client: Int, at time: Instant, timeline: inout Timeline) {
         guard processes[client].progress.countTimer(at: time, nextDeadline: processes[client].nextDeadline)
         else {
             return
         }
         let parts = processes[client].engine.dueParts(at: time).joined(separator: ", ")
         endWithoutProgress(
-            "\(client: client) is due (\(parts)) after \(Limits.idleTimers) timers in a row, at one moment", &timeline)
+            "\(client: client) is due (\(parts)) after \(Limits.idleTimers) timers in a row, at one moment",
+            timeline: &timeline)
     }
 
     /// Ends the run because it would not end by itself, or an engine's state is broken. This is recorded even after another violation.
-    func endWithoutProgress(_ reason: String, _ timeline: inout Timeline) {
+    func endWithoutProgress(_ reason: String, timeline: inout Timeline) {
         let last = recent.words.isEmpty ? "none" : recent.words.joined(separator: "; ")
         timeline.record(.noProgress("seed \(schedule.seed): \(reason). The last directives: \(last)"))
         timeline.isOver = true
@@ -137,22 +149,22 @@ extension Clients {
 
 extension Clients {
     /// The number of a command's token; -1 for a command without one.
-    private mutating func attempt(of command: Command, _ client: Int, _ timeline: inout Timeline) -> Int32 {
+    private mutating func attempt(of command: Command, client: Int, timeline: inout Timeline) -> Int32 {
         guard case .acquire(let milliseconds, _) = command.verb else {
             return command.key.isEmpty ? -1 : attempts.number(of: command.ownerID) ?? -1
         }
         if let number = attempts.number(of: command.ownerID) { return number }
         let number = attempts.add(command.ownerID)
         timeline.outcome.attempts += 1
-        let resource = options.checked(SimulatedNode.resource(of: command))
-        attempts.makeLatest(number, client, resource)
+        let resource = options.representative(SimulatedNode.resource(of: command))
+        attempts.makeLatest(number, client: client, resource: resource)
         timeline.record(.attempt(number, client: client, resource: resource, ttl: milliseconds * 1_000_000))
         return number
     }
 
     /// Records the first call of the client's engine after its clocks were changed. Returns whether its end must be
     /// recorded too.
-    private mutating func recordTurn(_ client: Int, at time: Instant, _ timeline: inout Timeline) -> Bool {
+    private mutating func recordTurn(_ client: Int, at time: Instant, timeline: inout Timeline) -> Bool {
         let last = processes[client].lastTurn
         processes[client].lastTurn = time
         guard processes[client].hasOtherClocks else { return false }
@@ -166,12 +178,12 @@ extension Clients {
 
 extension Clients {
     /// Records the events that oracles check: durations, and suspicions against nodes.
-    private func record(_ report: Report, _ client: Int, _ timeline: inout Timeline) {
+    private func record(_ report: Report, client: Int, timeline: inout Timeline) {
         switch report {
         case .granted(let lock, _, _, let waited), .refused(let lock, _, _, let waited):
-            if let worker = worker(of: lock, client) { timeline.record(.toldOfWait(caller: worker, waited)) }
+            if let worker = worker(of: lock, client: client) { timeline.record(.toldOfWait(caller: worker, waited)) }
         case .lost(let lock, _, let held), .released(let lock, let held):
-            if let worker = worker(of: lock, client) { timeline.record(.toldOfHold(caller: worker, held)) }
+            if let worker = worker(of: lock, client: client) { timeline.record(.toldOfHold(caller: worker, held)) }
         case .quarantined(let index, let quarantine):
             switch quarantine.reason {
             case .clockJumped, .keyGone:
@@ -183,13 +195,14 @@ extension Clients {
     }
 
     /// Adds a quarantine to the trace. The report has its end for requests, and jobs may wait longer.
-    private func trace(_ report: Report, _ client: Int, _ timeline: inout Timeline) {
+    private func trace(_ report: Report, client: Int, timeline: inout Timeline) {
         guard case .quarantined(let index, var quarantine) = report else { return }
         if case .dataLoss(let cause) = quarantine.reason, client < options.jobClients {
             quarantine.until = quarantine.since + options.quarantineTimes(of: client).length(after: cause, for: .job)
         }
         timeline.trace(
-            .quarantine, client: client, node: processes[client].view[index], value: time(of: quarantine.until, client),
+            .quarantine, client: client, node: processes[client].view[index],
+            value: time(of: quarantine.until, client: client),
             quarantine.reason.words)
     }
 }

@@ -4,18 +4,18 @@ import RedlockCore
 
 extension Clients {
     /// Plans the worker's next step after a delay. An earlier plan is void.
-    mutating func plan(_ worker: Int, in delay: Int64, _ timeline: inout Timeline) {
+    mutating func plan(_ worker: Int, in delay: Int64, timeline: inout Timeline) {
         workers[worker].step &+= 1
-        timeline.add(.work, worker, workers[worker].step, at: timeline.now + delay)
+        timeline.add(.work, subject: worker, number: workers[worker].step, at: timeline.now + delay)
     }
 
-    mutating func step(_ worker: Int, _ number: UInt32, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func advance(_ worker: Int, number: UInt32, network: inout Network, timeline: inout Timeline) {
         guard number == workers[worker].step, !processes[workers[worker].client].isDown else { return }
-        if let load = options.load { return step(worker, of: load, &network, &timeline) }
+        if let load = options.load { return advance(worker, of: load, network: &network, timeline: &timeline) }
         switch workers[worker].phase {
-        case .thinking: beginRequest(worker, &network, &timeline)
-        case .held where workers[worker].isJob: stepJob(worker, &network, &timeline)
-        case .held: work(worker, &network, &timeline)
+        case .thinking: beginRequest(worker, network: &network, timeline: &timeline)
+        case .held where workers[worker].isJob: stepJob(worker, network: &network, timeline: &timeline)
+        case .held: work(worker, network: &network, timeline: &timeline)
         case .acquiring, .releasing, .gone: break
         }
     }
@@ -23,9 +23,9 @@ extension Clients {
     // MARK: Asking
 
     /// Makes a request with random parameters.
-    private mutating func beginRequest(_ worker: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    private mutating func beginRequest(_ worker: Int, network: inout Network, timeline: inout Timeline) {
         if let deadline = workers[worker].asksAgainUntil {
-            return askAgain(worker, until: deadline, &network, &timeline)
+            return askAgain(worker, until: deadline, network: &network, timeline: &timeline)
         }
         let resource = Int(workers[worker].random.below(Int64(options.resources)))
         // Sometimes a shorter TTL than usual.
@@ -46,9 +46,11 @@ extension Clients {
         }
         workers[worker].hasBody =
             autoRenew && options.bodies > 0 && workers[worker].random.chance(perMille: options.bodies)
-        request(worker, resource, ttl: ttl, wait: wait, autoRenew: autoRenew, limits, &network, &timeline)
+        request(
+            worker, resource: resource, ttl: ttl, wait: wait, autoRenew: autoRenew, limits: limits, network: &network,
+            timeline: &timeline)
         if gaveUp, workers[worker].phase == .acquiring {
-            timeline.add(.cancel, worker, workers[worker].requests, at: timeline.now + patience)
+            timeline.add(.cancel, subject: worker, number: workers[worker].requests, at: timeline.now + patience)
         }
     }
 
@@ -61,30 +63,31 @@ extension Clients {
 
     /// Asks again if the lease was over before the body began, as `withLock` does.
     private mutating func askAgain(
-        _ worker: Int, until deadline: Instant, _ network: inout Network, _ timeline: inout Timeline
+        _ worker: Int, until deadline: Instant, network: inout Network, timeline: inout Timeline
     ) {
         workers[worker].asksAgainUntil = nil
         guard let last = workers[worker].request else { return }
         let left = deadline - clientTime(workers[worker].client, at: timeline.now)
-        guard left > .zero else { return think(worker, &timeline) }
+        guard left > .zero else { return think(worker, timeline: &timeline) }
         timeline.mark(.askedAgain)
         request(
-            worker, workers[worker].resource, ttl: last.ttl.count, wait: left.count,
-            autoRenew: last.autoRenew, RequestLimits(hold: last.maximumHold?.count ?? 0), &network, &timeline)
+            worker, resource: workers[worker].resource, ttl: last.ttl.count, wait: left.count,
+            autoRenew: last.autoRenew, limits: RequestLimits(hold: last.maximumHold?.count ?? 0), network: &network,
+            timeline: &timeline)
     }
 
     mutating func request(
-        _ worker: Int, _ resource: Int, ttl: Int64, wait: Int64, autoRenew: Bool,
-        _ limits: RequestLimits = RequestLimits(), _ network: inout Network, _ timeline: inout Timeline
+        _ worker: Int, resource: Int, ttl: Int64, wait: Int64, autoRenew: Bool,
+        limits: RequestLimits = RequestLimits(), network: inout Network, timeline: inout Timeline
     ) {
         let client = workers[worker].client
         guard let lock = processes[client].engine.newLock() else { return }
         let time = clientTime(client, at: timeline.now)
         let use = options.use(of: resource)
-        let terms = workers[worker].random.terms(on: use, options)
+        let terms = workers[worker].random.terms(on: use, options: options)
         let names = use == .several ? names(for: worker) : []
         let keys = names.map { SimulatedNode.key(of: $0) }
-        let resource = options.checked(resource)
+        let resource = options.representative(resource)
         var request = AcquireRequest(
             key: keys.count > 1 ? NameList.joined(keys) : keys.first ?? SimulatedNode.key(of: resource),
             ttl: Nanoseconds(ttl), deadline: time + Nanoseconds(wait),
@@ -114,7 +117,7 @@ extension Clients {
                     maximumAttempts: request.maximumAttempts, minimumHold: request.minimumHold, mode: request.mode,
                     names: names.reduce(0) { $0 | 1 << UInt32($1) }, wall: request.wallClock,
                     renews: request.autoRenew, delay: workers[worker].arrivedAt.map { timeline.now - $0 } ?? 0)))
-        feed(.acquire(lock, asPassedOn(request)), to: client, &network, &timeline)
+        feed(.acquire(lock, asPassedOn(request)), to: client, network: &network, timeline: &timeline)
     }
 
     /// The names that a worker wants of those that are locked together. In a script they are two neighbours, so that the wishes
@@ -125,52 +128,56 @@ extension Clients {
         return Set([together[worker % together.count], together[(worker + 1) % together.count]]).sorted()
     }
 
-    mutating func cancel(_ worker: Int, _ number: UInt32, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func cancel(_ worker: Int, number: UInt32, network: inout Network, timeline: inout Timeline) {
         guard workers[worker].requests == number, workers[worker].phase == .acquiring, let lock = workers[worker].lock
         else { return }
         timeline.mark(.cancelled)
-        feed(.cancel(lock), to: workers[worker].client, &network, &timeline)
+        feed(.cancel(lock), to: workers[worker].client, network: &network, timeline: &timeline)
     }
 
     // MARK: Working
 
-    private mutating func work(_ worker: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    private mutating func work(_ worker: Int, network: inout Network, timeline: inout Timeline) {
         if workers[worker].hasBody, !workers[worker].hasBegun, options.bodies > 0 {
-            guard mayBegin(worker, &network, &timeline) else { return }
+            guard mayBegin(worker, network: &network, timeline: &timeline) else { return }
         }
-        if options.use(of: workers[worker].resource) == .kept, !beginWork(worker, &network, &timeline) {
-            return release(worker, &network, &timeline)
+        if options.use(of: workers[worker].resource) == .kept,
+            !beginWork(worker, network: &network, timeline: &timeline)
+        {
+            return release(worker, network: &network, timeline: &timeline)
         }
         let left = workers[worker].holdUntil - timeline.now
-        guard left > 0, !workers[worker].isLost else { return endWork(worker, &network, &timeline) }
+        guard left > 0, !workers[worker].isLost else { return endWork(worker, network: &network, timeline: &timeline) }
         let writes = options.use(of: workers[worker].resource) == .plain
         let dice = writes ? workers[worker].random.below(100) : 60 + workers[worker].random.below(40)
         if dice < 60, options.lateWrites > 0, workers[worker].random.chance(perMille: options.lateWrites) {
-            writeAndForget(worker, &timeline)
+            writeAndForget(worker, timeline: &timeline)
         } else if dice < 60 {
-            checkAndWrite(worker, in: 10_000 + workers[worker].random.below(options.checkToWrite), &timeline)
+            checkAndWrite(worker, in: 10_000 + workers[worker].random.below(options.checkToWrite), timeline: &timeline)
         } else if dice < 80, workers[worker].request?.autoRenew == false || options.otherExtensions > 0 {
-            extend(worker, ttl: extensionTTL(of: worker), &network, &timeline)
+            extend(worker, ttl: extensionTTL(of: worker), network: &network, timeline: &timeline)
         }
         guard workers[worker].phase == .held else { return }
-        plan(worker, in: min(left, 1 + workers[worker].random.below(options.hold / 4 + 1)), &timeline)
+        plan(worker, in: min(left, 1 + workers[worker].random.below(options.hold / 4 + 1)), timeline: &timeline)
     }
 
     /// Releases the lock. A correct holder first waits for its writes.
-    mutating func endWork(_ worker: Int, _ network: inout Network, _ timeline: inout Timeline) {
-        guard workers[worker].writesPending.isEmpty else { return plan(worker, in: Self.writeTime / 4, &timeline) }
-        release(worker, &network, &timeline)
+    mutating func endWork(_ worker: Int, network: inout Network, timeline: inout Timeline) {
+        guard workers[worker].writesPending.isEmpty else {
+            return plan(worker, in: Self.writeTime / 4, timeline: &timeline)
+        }
+        release(worker, network: &network, timeline: &timeline)
     }
 
     /// Checks the lease before the body begins. If it is over, the worker releases it and asks again.
-    private mutating func mayBegin(_ worker: Int, _ network: inout Network, _ timeline: inout Timeline) -> Bool {
+    private mutating func mayBegin(_ worker: Int, network: inout Network, timeline: inout Timeline) -> Bool {
         workers[worker].hasBegun = true
         let time = clientTime(workers[worker].client, at: timeline.now)
         guard workers[worker].isLost || workers[worker].isInDoubt || workers[worker].validUntil <= time else {
             return true
         }
         workers[worker].asksAgainUntil = workers[worker].request?.deadline
-        release(worker, &network, &timeline)
+        release(worker, network: &network, timeline: &timeline)
         return false
     }
 
@@ -185,33 +192,33 @@ extension Clients {
             min(max(longest / 4, SimulationOptions.milliseconds(5)), longest)...longest)
     }
 
-    mutating func extend(_ worker: Int, ttl: Int64, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func extend(_ worker: Int, ttl: Int64, network: inout Network, timeline: inout Timeline) {
         guard let lock = workers[worker].lock, workers[worker].phase == .held else { return }
         timeline.record(.extensionAsked(caller: worker))
         extensionCount += 1
         feed(
             .extend(lock, ExtensionID(number: extensionCount << 8 | UInt64(worker)), ttl: Nanoseconds(ttl)),
-            to: workers[worker].client, &network, &timeline)
+            to: workers[worker].client, network: &network, timeline: &timeline)
     }
 
-    mutating func release(_ worker: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func release(_ worker: Int, network: inout Network, timeline: inout Timeline) {
         guard let lock = workers[worker].lock, workers[worker].phase == .held else { return }
         if options.scripted, options.use(of: workers[worker].resource) == .kept {
-            _ = beginWork(worker, &network, &timeline)
+            _ = beginWork(worker, network: &network, timeline: &timeline)
         }
         timeline.record(.releasing(caller: worker))
         workers[worker].phase = .releasing
         workers[worker].releaseAsked = timeline.now
-        feed(.release(lock), to: workers[worker].client, &network, &timeline)
+        feed(.release(lock), to: workers[worker].client, network: &network, timeline: &timeline)
     }
 
-    mutating func think(_ worker: Int, beyond least: Int64 = 0, _ timeline: inout Timeline) {
+    mutating func think(_ worker: Int, beyond least: Int64 = 0, timeline: inout Timeline) {
         workers[worker].phase = .thinking
         workers[worker].lock = nil
         workers[worker].since = timeline.now
         guard !options.scripted else { return }
-        guard options.load == nil else { return awaitArrival(worker, &timeline) }
-        plan(worker, in: least + 1 + workers[worker].random.below(max(options.think, 1)), &timeline)
+        guard options.load == nil else { return awaitArrival(worker, timeline: &timeline) }
+        plan(worker, in: least + 1 + workers[worker].random.below(max(options.think, 1)), timeline: &timeline)
     }
 }
 
@@ -219,54 +226,54 @@ extension Clients {
 
 extension Clients {
     /// Delivers an answer to a caller, as `Driver.answer` does.
-    mutating func answer(_ answer: CallerAnswer, _ client: Int, _ timeline: inout Timeline) {
+    mutating func answer(_ answer: CallerAnswer, client: Int, timeline: inout Timeline) {
         switch answer {
-        case .granted(let lock, let grant, _): granted(lock, grant, client, &timeline)
-        case .refused(let lock, let refusal): refused(lock, refusal, client, &timeline)
+        case .granted(let lock, let grant, _): handleGrant(lock, grant: grant, client: client, timeline: &timeline)
+        case .refused(let lock, let refusal): handleRefusal(lock, refusal: refusal, client: client, timeline: &timeline)
         case .extended(let lock, let validUntil, let callers):
             timeline.outcome.extensions += 1
             timeline.mark(.extended)
-            count(callers, &timeline)
-            guard let worker = worker(of: lock, client), workers[worker].phase == .held else { return }
+            recordExtensionAnswers(callers, timeline: &timeline)
+            guard let worker = worker(of: lock, client: client), workers[worker].phase == .held else { return }
             workers[worker].validUntil = max(workers[worker].validUntil, validUntil)
             workers[worker].isInDoubt = false
             timeline.record(.extended(caller: worker, validUntil: validUntil))
-            tell(worker, "renewed", &timeline)
+            tell(worker, "renewed", timeline: &timeline)
         case .notExtended(let lock, let refusal, let callers):
             timeline.mark(.extensionFailed)
-            count(callers, &timeline)
-            guard let worker = worker(of: lock, client) else { return }
+            recordExtensionAnswers(callers, timeline: &timeline)
+            guard let worker = worker(of: lock, client: client) else { return }
             if refusal.reason == .lost, workers[worker].phase == .held, !workers[worker].isLost {
                 timeline.record(
                     .strayAnswer(client: client, "refused an extension because of a loss that it was not told of"))
             }
             timeline.record(.notExtended(caller: worker, isByNodes: refusal.reason == .notExtended))
-            recordPause(refusal.pause, client, &timeline)
-            tell(worker, "not renewed: \(refusal.reason.words)" + Format.pause(refusal.pause), &timeline)
+            recordPause(refusal.pause, client: client, timeline: &timeline)
+            tell(worker, "not renewed: \(refusal.reason.words)" + Format.pause(refusal.pause), timeline: &timeline)
         case .atRisk(let lock, let risk):
             timeline.mark(.atRisk)
-            recordPause(risk.pause, client, &timeline)
-            if let worker = worker(of: lock, client) {
-                tell(worker, "at risk: \(risk.risk.words)" + Format.pause(risk.pause), &timeline)
+            recordPause(risk.pause, client: client, timeline: &timeline)
+            if let worker = worker(of: lock, client: client) {
+                tell(worker, "at risk: \(risk.risk.words)" + Format.pause(risk.pause), timeline: &timeline)
             }
         case .doubted(let lock, let validUntil):
-            guard let worker = worker(of: lock, client) else { return }
-            doubt(worker, until: validUntil, &timeline)
-            let end = Format.seconds(time(of: validUntil, client))
-            tell(worker, "validity shortened to \(end)", &timeline)
+            guard let worker = worker(of: lock, client: client) else { return }
+            doubt(worker, until: validUntil, timeline: &timeline)
+            let end = Format.seconds(time(of: validUntil, client: client))
+            tell(worker, "validity shortened to \(end)", timeline: &timeline)
         case .recovered(let lock, _):
             timeline.mark(.recovered)
-            if let worker = worker(of: lock, client) { tell(worker, "no longer at risk", &timeline) }
-        case .lost(let lock, let loss): lost(lock, loss, client, &timeline)
+            if let worker = worker(of: lock, client: client) { tell(worker, "no longer at risk", timeline: &timeline) }
+        case .lost(let lock, let loss): handleLoss(lock, loss: loss, client: client, timeline: &timeline)
         case .released(let lock):
-            guard let worker = worker(of: lock, client),
+            guard let worker = worker(of: lock, client: client),
                 workers[worker].phase == .releasing || isOverAtShutdown(worker, at: timeline.now)
             else {
                 return timeline.record(.strayAnswer(client: client, "told of a release that nobody asked for"))
             }
             timeline.record(.released(caller: worker))
-            tell(worker, "released", &timeline)
-            think(worker, &timeline)
+            tell(worker, "released", timeline: &timeline)
+            think(worker, timeline: &timeline)
         case .foundGone:
             if schedule.faults.isEmpty, options.nodeRates.isEmpty, options.clientRates.isEmpty,
                 options.clientSettings.isEmpty
@@ -274,7 +281,7 @@ extension Clients {
                 timeline.record(
                     .strayAnswer(client: client, "told that its lock was gone, although nothing had failed"))
             }
-        case .adminAnswered(let id, let answers): receive(answers, to: id, &timeline)
+        case .adminAnswered(let id, let answers): receive(answers, to: id, timeline: &timeline)
         // A body that is asked to stop takes its time, and relies on its lease meanwhile.
         case .stepsDown, .minimumHoldNotKept: break
         case .detached:
@@ -282,8 +289,8 @@ extension Clients {
         }
     }
 
-    private mutating func granted(_ lock: LockID, _ grant: Grant, _ client: Int, _ timeline: inout Timeline) {
-        guard let worker = worker(of: lock, client), workers[worker].phase == .acquiring else {
+    private mutating func handleGrant(_ lock: LockID, grant: Grant, client: Int, timeline: inout Timeline) {
+        guard let worker = worker(of: lock, client: client), workers[worker].phase == .acquiring else {
             return timeline.record(.strayAnswer(client: client, "granted a lock that it does not wait for"))
         }
         let resource = workers[worker].resource
@@ -297,8 +304,8 @@ extension Clients {
         workers[worker].since = timeline.now
         workers[worker].validUntil = grant.validUntil
         workers[worker].holdUntil = timeline.now + workers[worker].random.within(options.load?.work ?? 1...options.hold)
-        if isHealed(at: timeline.now) { countHealed(resource, &timeline) }
-        tell(worker, grant.fencingToken.map { "granted, token \($0)" } ?? "granted", &timeline)
+        if isHealed(at: timeline.now) { countHealed(resource, timeline: &timeline) }
+        tell(worker, grant.fencingToken.map { "granted, token \($0)" } ?? "granted", timeline: &timeline)
         workers[worker].grant = grantCount
         workers[worker].fencingToken = grant.fencingToken
         grantCount += 1
@@ -308,9 +315,9 @@ extension Clients {
                 caller: worker, resource: resource, attempt: workers[worker].attempt, validUntil: grant.validUntil,
                 fencingToken: grant.fencingToken, attempts: grant.attempts))
         workers[worker].job = workers[worker].isJob ? job(of: worker, at: timeline.now) : nil
-        guard options.load == nil else { return plan(worker, in: 1, &timeline) }
+        guard options.load == nil else { return plan(worker, in: 1, timeline: &timeline) }
         guard !options.scripted else { return }
-        plan(worker, in: 1 + workers[worker].random.below(options.hold / 4 + 1), &timeline)
+        plan(worker, in: 1 + workers[worker].random.below(options.hold / 4 + 1), timeline: &timeline)
     }
 
     /// Whether all faults are over, and workers must get their locks again.
@@ -319,24 +326,24 @@ extension Clients {
     }
 
     /// Counts a grant after the end of all faults. The run ends soon after every resource was granted a few times.
-    private mutating func countHealed(_ resource: Int, _ timeline: inout Timeline) {
-        for other in healedGrants.indices where options.checked(other) == resource { healedGrants[other] += 1 }
+    private mutating func countHealed(_ resource: Int, timeline: inout Timeline) {
+        for other in healedGrants.indices where options.representative(other) == resource { healedGrants[other] += 1 }
         guard healedGrants.allSatisfy({ $0 >= Self.enoughGrants }), !isEnding else { return }
         isEnding = true
-        timeline.add(.end, 0, at: min(schedule.endAt, timeline.now + 2 * options.releaseGrace))
+        timeline.add(.end, subject: 0, at: min(schedule.endAt, timeline.now + 2 * options.releaseGrace))
     }
 
     private static var enoughGrants: Int { 3 }
 
-    private mutating func refused(_ lock: LockID, _ refusal: Refusal, _ client: Int, _ timeline: inout Timeline) {
-        guard let worker = worker(of: lock, client), workers[worker].phase == .acquiring else {
+    private mutating func handleRefusal(_ lock: LockID, refusal: Refusal, client: Int, timeline: inout Timeline) {
+        guard let worker = worker(of: lock, client: client), workers[worker].phase == .acquiring else {
             return timeline.record(.strayAnswer(client: client, "refused a lock that it does not wait for"))
         }
         for (index, vote) in refusal.votes.enumerated() {
             guard case .failed(.quarantined(let quarantine, _)) = vote else { continue }
             timeline.mark(.quarantined)
             guard case .dataLoss = quarantine.reason else { continue }
-            let end = time(of: quarantine.until, client)
+            let end = time(of: quarantine.until, client: client)
             timeline.record(.toldOfQuarantine(client: client, node: processes[client].view[index], until: end))
         }
         switch refusal.reason {
@@ -345,27 +352,28 @@ extension Clients {
         case .heldByAnother, .denied, .cancelled, .shutDown, .otherPermits, .permanentKey: break
         }
         if workers[worker].request?.maximumAttempts == refusal.attempts { timeline.mark(.attemptsSpent) }
-        recordPause(refusal.pause, client, &timeline)
+        recordPause(refusal.pause, client: client, timeline: &timeline)
         let isFailure = [.unavailable, .expired, .denied].contains(refusal.reason)
         tell(
             worker, "refused: \(refusal.reason.words)" + Format.pause(refusal.pause),
-            as: isFailure ? .failure : .answer, &timeline)
+            as: isFailure ? .failure : .answer, timeline: &timeline)
         timeline.record(
             .refused(
                 caller: worker, attempts: refusal.attempts,
                 wasOutvoted: refusal.reason == .heldByAnother || refusal.isSplit, isFailure: isFailure))
         // A worker that asks again at once would keep all clients busy, itself included.
-        think(worker, beyond: options.retryDelay + options.retryJitter, &timeline)
+        think(worker, beyond: options.retryDelay + options.retryJitter, timeline: &timeline)
     }
 
-    private mutating func lost(_ lock: LockID, _ loss: Loss, _ client: Int, _ timeline: inout Timeline) {
-        if let worker = worker(of: lock, client), workers[worker].phase == .releasing,
+    private mutating func handleLoss(_ lock: LockID, loss: Loss, client: Int, timeline: inout Timeline) {
+        if let worker = worker(of: lock, client: client), workers[worker].phase == .releasing,
             workers[worker].releaseAsked == timeline.now, loss.clockGain != nil
         {
             // The wall clock is read with the release, and may show that the lease was over before.
             return
         }
-        guard let worker = worker(of: lock, client), workers[worker].phase == .held, !workers[worker].isLost else {
+        guard let worker = worker(of: lock, client: client), workers[worker].phase == .held, !workers[worker].isLost
+        else {
             return timeline.record(.strayAnswer(client: client, "told of the loss of a lock that it does not hold"))
         }
         timeline.outcome.losses += 1
@@ -385,17 +393,17 @@ extension Clients {
         case .clockJumped, .keyGone: timeline.mark(.lossByClockJump)
         case .shutDown: timeline.mark(.shutdown)
         }
-        recordPause(loss.pause, client, &timeline)
-        tell(worker, loss.reason.words + Format.pause(loss.pause), as: .loss, &timeline)
+        recordPause(loss.pause, client: client, timeline: &timeline)
+        tell(worker, loss.reason.words + Format.pause(loss.pause), as: .loss, timeline: &timeline)
         workers[worker].isLost = true
         timeline.record(
             .lost(caller: worker, byMaximumHold: loss.reason == .maximumHold, validUntil: loss.validUntil))
         guard !options.scripted else { return }
         // The holder stops its work, and releases.
-        plan(worker, in: 1 + workers[worker].random.below(SimulationOptions.milliseconds(5)), &timeline)
+        plan(worker, in: 1 + workers[worker].random.below(SimulationOptions.milliseconds(5)), timeline: &timeline)
     }
 
-    private mutating func recordPause(_ pause: Nanoseconds?, _ client: Int, _ timeline: inout Timeline) {
+    private mutating func recordPause(_ pause: Nanoseconds?, client: Int, timeline: inout Timeline) {
         guard let pause else { return }
         timeline.record(.toldOfPause(client: client, pause.count))
     }
@@ -414,7 +422,7 @@ extension Clients {
     }
 
     /// Tells the holder that its lease is valid until this instant at most, or not at all, until it is extended.
-    private mutating func doubt(_ worker: Int, until validUntil: Instant, _ timeline: inout Timeline) {
+    private mutating func doubt(_ worker: Int, until validUntil: Instant, timeline: inout Timeline) {
         guard workers[worker].phase == .held, !workers[worker].isLost else { return }
         timeline.mark(.inDoubt)
         timeline.record(.doubted(caller: worker, validUntil: validUntil))
@@ -433,11 +441,11 @@ extension Clients {
         return request
     }
 
-    private mutating func count(_ callers: [ExtensionID], _ timeline: inout Timeline) {
+    private mutating func recordExtensionAnswers(_ callers: [ExtensionID], timeline: inout Timeline) {
         for caller in callers { timeline.record(.extensionAnswered(caller: Int(caller.number & 0xff))) }
     }
 
-    func worker(of lock: LockID, _ client: Int) -> Int? {
+    func worker(of lock: LockID, client: Int) -> Int? {
         let first = client * options.workersPerClient
         for worker in first..<(first + options.workersPerClient) where workers[worker].lock == lock { return worker }
         return nil
@@ -452,7 +460,7 @@ extension Clients {
     /// Adds an answer to the trace.
     private func tell(
         _ worker: Int, _ text: @autoclosure () -> String, as kind: TraceRecord.Kind = .answer,
-        _ timeline: inout Timeline
+        timeline: inout Timeline
     ) {
         guard timeline.isTracing else { return }
         timeline.trace(

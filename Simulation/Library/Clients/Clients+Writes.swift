@@ -24,7 +24,7 @@ extension Clients {
     }
 
     /// Checks the holder's lease, and writes if enough time is left.
-    mutating func checkAndWrite(_ worker: Int, in delay: Int64, _ timeline: inout Timeline) {
+    mutating func checkAndWrite(_ worker: Int, in delay: Int64, timeline: inout Timeline) {
         let left = workers[worker].validUntil - clientTime(workers[worker].client, at: timeline.now)
         // A second margin, for a holder with a slow clock and for the time between check and sending.
         let capacity = Self.writeTime + max(Self.writeTime, options.checkToWrite)
@@ -34,29 +34,29 @@ extension Clients {
         workers[worker].writesPending.append(writes.count)
         let sendAt = timeline.now + delay
         writes.append(write(of: worker, checkedAt: timeline.now, sendAt: sendAt))
-        timeline.add(.write, writes.count - 1, at: sendAt)
+        timeline.add(.write, subject: writes.count - 1, at: sendAt)
     }
 
     /// Sends a write from the process.
-    mutating func sendWrite(_ index: Int, _ timeline: inout Timeline) {
+    mutating func sendWrite(_ index: Int, timeline: inout Timeline) {
         let write = writes[index]
         // The process that planned the write may have died since.
         guard workers[write.worker].writesPending.contains(index) else { return }
         timeline.record(.writeSent(grant: write.grant, plannedAt: write.sendAt, isHeldUp: false))
-        addArrival(of: index, within: Self.writeTime, &timeline)
+        addArrival(of: index, within: Self.writeTime, timeline: &timeline)
     }
 
     /// Sends a write that the network delays for longer than any lease. Fencing tokens exist for such writes.
-    mutating func writeAndForget(_ worker: Int, _ timeline: inout Timeline) {
+    mutating func writeAndForget(_ worker: Int, timeline: inout Timeline) {
         let write = write(of: worker, checkedAt: timeline.now, sendAt: timeline.now)
         writes.append(write)
         timeline.record(.writeSent(grant: write.grant, plannedAt: timeline.now, isHeldUp: true))
-        addArrival(of: writes.count - 1, within: 2 * options.ttl, &timeline)
+        addArrival(of: writes.count - 1, within: 2 * options.ttl, timeline: &timeline)
     }
 
-    private mutating func addArrival(of index: Int, within time: Int64, _ timeline: inout Timeline) {
+    private mutating func addArrival(of index: Int, within time: Int64, timeline: inout Timeline) {
         let delay = 1 + workers[writes[index].worker].random.below(time)
-        timeline.add(.writeArrival, index, at: timeline.now + delay)
+        timeline.add(.writeArrival, subject: index, at: timeline.now + delay)
     }
 
     /// Returns the write that reaches the resource now.

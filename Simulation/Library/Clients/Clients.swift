@@ -36,7 +36,7 @@ struct Clients {
     /// Whether the end of the run is planned because its workers have got their locks again.
     var isEnding = false
 
-    init(_ schedule: Schedule, _ mutant: Mutant?, tracing: Bool) {
+    init(_ schedule: Schedule, mutant: Mutant?, tracing: Bool) {
         self.schedule = schedule
         self.mutant = mutant
         options = schedule.options
@@ -46,30 +46,31 @@ struct Clients {
         healedGrants = Array(repeating: 0, count: options.resources)
         for index in 0..<options.clients { processes.append(process(index)) }
         for index in 0..<options.workers {
-            let random = Randomness(seed: schedule.seed, .workload, index)
+            let random = Randomness(seed: schedule.seed, purpose: .workload, index: index)
             workers.append(Worker(client: index / options.workersPerClient, random: random))
         }
     }
 
     private func process(_ client: Int) -> SimulatedClient {
-        var random = Randomness(seed: schedule.seed, .clock, 1_000 + client)
+        var random = Randomness(seed: schedule.seed, purpose: .clock, index: 1_000 + client)
         let rate = options.clockRate(ofClient: client)
         var skew: Int64 = 0
         if options.wallSkew > 0 {
-            var random = Randomness(seed: schedule.seed, .clock, 2_000 + client)
+            var random = Randomness(seed: schedule.seed, purpose: .clock, index: 2_000 + client)
             skew = random.within(-options.wallSkew...options.wallSkew)
         }
         return SimulatedClient(
             clock: Clock(reading: random.within(0...1_000_000_000_000), rate: rate),
             wall: Clock(reading: 1_700_000_000_000_000_000 + skew, rate: rate),
             view: view(of: client, at: 0),
-            engine: engine(of: client, at: 0), engineRandom: Randomness(seed: schedule.seed, .engine, client, 0),
-            random: Randomness(seed: schedule.seed, .shell, client))
+            engine: engine(of: client, at: 0),
+            engineRandom: Randomness(seed: schedule.seed, purpose: .engine, index: client, epoch: 0),
+            random: Randomness(seed: schedule.seed, purpose: .shell, index: client))
     }
 
     /// The nodes of a process that starts at this time, each once.
     func view(of client: Int, at time: Int64) -> [Int] {
-        let lists = options.lists(of: client, at: time, mutant?.rollout)
+        let lists = options.lists(of: client, at: time, mistake: mutant?.rollout)
         return lists[0] + lists.dropFirst().joined().filter { !lists[0].contains($0) }
     }
 
@@ -78,7 +79,7 @@ struct Clients {
         let nodes = view(of: client, at: time)
         let view = nodes.count
         var parameters = Parameters(nodes: view)
-        let lists = options.lists(of: client, at: time, mutant?.rollout)
+        let lists = options.lists(of: client, at: time, mistake: mutant?.rollout)
         if lists.count > 1 { parameters.lists = lists.map { NodeSet($0.map { nodes.firstIndex(of: $0)! }) } }
         parameters.quarantines = options.toleratesAmnesia
         parameters.adapt(to: nodes.map { options.store(ofNode: $0).capabilities })
@@ -107,13 +108,13 @@ struct Clients {
     }
 
     /// Records the initial state, and starts all processes.
-    mutating func begin(_ network: inout Network, _ timeline: inout Timeline) {
+    mutating func begin(_ network: inout Network, timeline: inout Timeline) {
         timeline.outcome.grantsPerClient = Array(repeating: 0, count: options.clients)
-        for client in processes.indices { recordBeginning(of: client, &timeline) }
-        for client in processes.indices { start(client, &network, &timeline) }
+        for client in processes.indices { recordBeginning(of: client, timeline: &timeline) }
+        for client in processes.indices { start(client, network: &network, timeline: &timeline) }
     }
 
-    func recordBeginning(of client: Int, _ timeline: inout Timeline) {
+    func recordBeginning(of client: Int, timeline: inout Timeline) {
         timeline.record(.clientBegan(client, clock: clock(of: client), wall: processes[client].wall))
     }
 
@@ -128,7 +129,7 @@ struct Clients {
     }
 
     /// The true time at which the client's clock will read an instant.
-    func time(of instant: Instant, _ client: Int) -> Int64 { clock(of: client).time(of: instant.nanoseconds) }
+    func time(of instant: Instant, client: Int) -> Int64 { clock(of: client).time(of: instant.nanoseconds) }
 
     /// The client's wall clock, in microseconds.
     func wallClock(of client: Int, at time: Int64) -> Int64 { processes[client].wall.reading(at: time) / 1_000 }
@@ -138,7 +139,7 @@ struct Clients {
 
 extension Clients {
     /// Lets a task of a process do what it planned for now. If the process is paused, this happens when it runs again.
-    mutating func runTask(_ event: EventQueue.Item, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func runTask(_ event: EventQueue.Item, network: inout Network, timeline: inout Timeline) {
         let subject = Int(event.subject)
         let worker =
             switch event.kind {
@@ -150,29 +151,30 @@ extension Clients {
         if processes[client].isDown { return }
         guard processes[client].pauses == 0 else { return processes[client].deferred.append(event) }
         switch event.kind {
-        case .work: step(worker, event.number, &network, &timeline)
-        case .cancel: cancel(worker, event.number, &network, &timeline)
-        case .write: sendWrite(subject, &timeline)
-        case .script: follow(schedule.script[subject], &network, &timeline)
+        case .work: advance(worker, number: event.number, network: &network, timeline: &timeline)
+        case .cancel: cancel(worker, number: event.number, network: &network, timeline: &timeline)
+        case .write: sendWrite(subject, timeline: &timeline)
+        case .script: follow(schedule.script[subject], network: &network, timeline: &timeline)
         default: preconditionFailure("\(event.kind) is no task")
         }
     }
 
     /// Follows a step of a scenario's script.
-    private mutating func follow(_ step: Schedule.Step, _ network: inout Network, _ timeline: inout Timeline) {
+    private mutating func follow(_ step: Schedule.Step, network: inout Network, timeline: inout Timeline) {
         let ttl = step.ttl > 0 ? step.ttl : options.ttl(of: workers[step.worker].client)
         switch step.action {
         case .acquire:
             guard workers[step.worker].phase == .thinking else { return }
             request(
-                step.worker, step.resource, ttl: ttl, wait: step.wait, autoRenew: step.autoRenew,
-                RequestLimits(hold: step.maximumHold, attempts: step.maximumAttempts), &network, &timeline)
-        case .extend: extend(step.worker, ttl: ttl, &network, &timeline)
-        case .release: release(step.worker, &network, &timeline)
-        case .cancel: cancel(step.worker, workers[step.worker].requests, &network, &timeline)
+                step.worker, resource: step.resource, ttl: ttl, wait: step.wait, autoRenew: step.autoRenew,
+                limits: RequestLimits(hold: step.maximumHold, attempts: step.maximumAttempts), network: &network,
+                timeline: &timeline)
+        case .extend: extend(step.worker, ttl: ttl, network: &network, timeline: &timeline)
+        case .release: release(step.worker, network: &network, timeline: &timeline)
+        case .cancel: cancel(step.worker, number: workers[step.worker].requests, network: &network, timeline: &timeline)
         case .write:
             guard workers[step.worker].phase == .held else { return timeline.mark(.writeRefusedByCheck) }
-            checkAndWrite(step.worker, in: max(step.delay, 1), &timeline)
+            checkAndWrite(step.worker, in: max(step.delay, 1), timeline: &timeline)
         }
     }
 }

@@ -6,10 +6,10 @@ internal import RedlockNodeModel
 extension Cluster {
     /// Executes a command that has arrived over a connection, and returns the answer.
     mutating func execute(
-        _ command: Command, _ attempt: Int32, _ index: Int, _ network: inout Network, _ timeline: inout Timeline
+        _ command: Command, attempt: Int32, index: Int, network: inout Network, timeline: inout Timeline
     ) -> Answer {
         let node = network.connections[index].node
-        makeRoom(node, &timeline)
+        makeRoom(node, timeline: &timeline)
         let store = nodes[node].store
         var (answer, effect): (Answer, StoredKeys.Effect)
         if let refusal = store.capabilities.refusal(of: command) {
@@ -24,7 +24,7 @@ extension Cluster {
                 at: timeline.now)
             answer = store.capabilities.reported(answer, to: command)
         }
-        publish(from: index, &network, &timeline)
+        publish(from: index, network: &network, timeline: &timeline)
         if store == .redis { occupy(node, isWrite: effect.isWrite, at: timeline.now) }
         timeline.mix(
             UInt64(truncatingIfNeeded: answer.code),
@@ -32,7 +32,9 @@ extension Cluster {
         if let kind = answer.errorKind, !effect.isWrite {
             timeline.mark(kind == .unknownScript ? .unknownScript : .errorReply)
         }
-        record(command, answer, effect, attempt, index, &network, &timeline)
+        record(
+            command, answer: answer, effect: effect, attempt: attempt, index: index, network: &network,
+            timeline: &timeline)
         return answer
     }
 
@@ -55,24 +57,24 @@ extension Cluster {
         nodes[node].busyUntil = max(nodes[node].busyUntil, time) + nodes[node].fsyncTime
     }
 
-    private func subscribers(to resource: Int, on node: Int, _ network: inout Network) -> [Int] {
+    private func subscribers(to resource: Int, on node: Int, network: inout Network) -> [Int] {
         network.subscribers(to: resource, on: node, incarnation: nodes[node].incarnation)
     }
 
     /// Publishes the messages of the last command. Clients of other libraries do not publish.
-    private mutating func publish(from index: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    private mutating func publish(from index: Int, network: inout Network, timeline: inout Timeline) {
         let node = network.connections[index].node
         guard !nodes[node].stored.published.isEmpty else { return }
         defer { nodes[node].stored.forgetMessages() }
         guard network.connections[index].client >= options.foreignClients else { return }
         for (resource, message) in nodes[node].stored.published {
             guard let delay = noticeDelay(message, on: node) else { continue }
-            for subscriber in subscribers(to: resource, on: node, &network)
+            for subscriber in subscribers(to: resource, on: node, network: &network)
             where !network.connections[subscriber].isClosedByClient {
                 timeline.mark(.releaseHeard)
                 network.send(
                     .push(.message(message, key: SimulatedNode.key(of: resource))), over: subscriber, after: delay,
-                    &timeline)
+                    timeline: &timeline)
             }
         }
     }
@@ -80,8 +82,8 @@ extension Cluster {
     // MARK: Records
 
     private func record(
-        _ command: Command, _ answer: Answer, _ effect: StoredKeys.Effect, _ attempt: Int32, _ index: Int,
-        _ network: inout Network, _ timeline: inout Timeline
+        _ command: Command, answer: Answer, effect: StoredKeys.Effect, attempt: Int32, index: Int,
+        network: inout Network, timeline: inout Timeline
     ) {
         let client = network.connections[index].client
         let node = network.connections[index].node
@@ -90,7 +92,8 @@ extension Cluster {
         timeline.record(
             .executed(
                 command.operation,
-                isPartlySet(command, on: node) ? .partlySet : historyEffect(of: command, answer, effect),
+                isPartlySet(command, on: node)
+                    ? .partlySet : historyEffect(of: command, answer: answer, effect: effect),
                 attempt: attempt,
                 client: client, node: node, resource: resource, connection: network.connections[index].serial,
                 key: resource < 0 ? nil : nodes[node].key(resource).map { $0.record }))
@@ -99,7 +102,7 @@ extension Cluster {
             .execute, client: client, node: node, resource: resource, attempt: attempt,
             "\(command.words) → \(answer.words)")
         if case .nothing = effect { return }
-        traceKey(node, resource, &timeline)
+        traceKey(node, resource: resource, timeline: &timeline)
     }
 
     /// Whether the node has set some of several names, and not all.
@@ -111,7 +114,7 @@ extension Cluster {
     }
 
     private func historyEffect(
-        of command: Command, _ answer: Answer, _ effect: StoredKeys.Effect
+        of command: Command, answer: Answer, effect: StoredKeys.Effect
     ) -> HistoryRecord.Effect {
         switch effect {
         case .nothing:
@@ -130,14 +133,14 @@ extension Cluster {
         }
     }
 
-    func traceKeys(_ node: Int, _ timeline: inout Timeline) {
+    func traceKeys(_ node: Int, timeline: inout Timeline) {
         for resource in 0..<options.resources where nodes[node].stored.keys[resource] != nil {
-            traceKey(node, resource, &timeline)
+            traceKey(node, resource: resource, timeline: &timeline)
         }
     }
 
     /// Adds the key that a node has for a resource to the trace.
-    func traceKey(_ node: Int, _ resource: Int, _ timeline: inout Timeline) {
+    func traceKey(_ node: Int, resource: Int, timeline: inout Timeline) {
         guard timeline.isTracing else { return }
         let entry = nodes[node].power == .up ? nodes[node].live(resource, at: timeline.now) : nil
         let until = entry.map { nodes[node].clock.time(of: ($0.expiresAt + 1) * 1_000_000) }

@@ -5,33 +5,33 @@ internal import RedlockNodeModel
 extension Cluster {
     /// Puts a shortage of memory in force. The node makes room at once, if it runs.
     mutating func limitMemory(
-        _ node: Int, _ shortage: (policy: Fault.EvictionPolicy, perMille: Int64), _ timeline: inout Timeline
+        _ node: Int, shortage: (policy: Fault.EvictionPolicy, perMille: Int64), timeline: inout Timeline
     ) {
         nodes[node].shortages.append(shortage)
-        if nodes[node].power == .up, nodes[node].pauses == 0 { makeRoom(node, &timeline) }
+        if nodes[node].power == .up, nodes[node].pauses == 0 { makeRoom(node, timeline: &timeline) }
     }
 
     /// Makes room before a command, like Redis. If there is too little memory, keys are evicted by the policy until
     /// there is enough. If nothing is left to evict, a command that needs memory is refused.
-    mutating func makeRoom(_ node: Int, _ timeline: inout Timeline) {
+    mutating func makeRoom(_ node: Int, timeline: inout Timeline) {
         nodes[node].stored.isOutOfMemory = false
         // A replica does not evict; its primary does.
         guard let (policy, perMille) = nodes[node].shortages.last, !nodes[node].stored.isReplica,
             nodes[node].memoryRandom.chance(perMille: perMille)
         else { return }
         repeat {
-            guard let victim = victim(on: node, policy) else {
+            guard let victim = victim(on: node, policy: policy) else {
                 nodes[node].stored.isOutOfMemory = true
                 timeline.mark(.outOfMemory)
                 return
             }
             timeline.mark(.evicted)
-            loseKeys(node, &timeline) { $0.evict(victim, at: $1) }
+            loseKeys(node, timeline: &timeline) { $0.evict(victim, at: $1) }
             // A node without any spare memory evicts everything that the policy allows.
         } while perMille == 1_000
     }
 
-    private mutating func victim(on node: Int, _ policy: Fault.EvictionPolicy) -> SimulatedNode.Victim? {
+    private mutating func victim(on node: Int, policy: Fault.EvictionPolicy) -> SimulatedNode.Victim? {
         let candidates = nodes[node].evictable(policy)
         guard !candidates.isEmpty else { return nil }
         if policy == .volatileTTL { return candidates.min { nodes[node].expiry(of: $0) < nodes[node].expiry(of: $1) } }

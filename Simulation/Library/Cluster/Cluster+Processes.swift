@@ -4,38 +4,37 @@ internal import RedlockNodeModel
 // What can happen to a server: it stops and starts again, is replaced, loses keys, or its clock is set.
 
 extension Cluster {
-    /// Ends the process (`down`) or the whole machine (`dark`), until ``restart(_:after:_:_:)``.
-    mutating func stop(_ node: Int, _ power: SimulatedNode.Power, _ network: inout Network, _ timeline: inout Timeline)
-    {
+    /// Ends the process (`down`) or the whole machine (`dark`), until ``restart(_:after:network:timeline:)``.
+    mutating func stop(_ node: Int, power: SimulatedNode.Power, network: inout Network, timeline: inout Timeline) {
         nodes[node].stops += 1
         guard nodes[node].power == .up else { return }
         nodes[node].power = power
         timeline.record(.nodeStopped(node))
-        if power == .down { network.closeAll(of: node, &timeline) }
+        if power == .down { network.closeAll(of: node, timeline: &timeline) }
         nodes[node].incarnation += 1
         nodes[node].stoppedAt = timeline.now
         // A log that was not completely written does not count. The node has the persistence from before.
         nodes[node].persistenceAtStop = nodes[node].logReadyAt > timeline.now ? .none : nodes[node].persistence
         timeline.trace(.node, node: node, power == .down ? "killed" : "without power")
-        traceKeys(node, &timeline)
+        traceKeys(node, timeline: &timeline)
     }
 
     /// Ends the process, and puts on its disk what this fault leaves: all data, none, or that of a replica.
-    mutating func stop(_ node: Int, for fault: Fault, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func stop(_ node: Int, for fault: Fault, network: inout Network, timeline: inout Timeline) {
         if nodes[node].power == .up { nodes[node].savedAt = timeline.now }
-        stop(node, .down, &network, &timeline)
+        stop(node, power: .down, network: &network, timeline: &timeline)
         switch fault.kind {
-        case .nodeSlowFailover: replace(node, lag: fault.amount, &timeline)
+        case .nodeSlowFailover: replace(node, lag: fault.amount, timeline: &timeline)
         case .nodeWipe:
             timeline.record(.nodeForgot(node, asOf: timeline.now))
-            loseKeys(node, isSeen: true, &timeline) { node, time in node.change(at: time) { $0.forgetAll() } }
+            loseKeys(node, isSeen: true, timeline: &timeline) { node, time in node.change(at: time) { $0.forgetAll() } }
         default: return
         }
         nodes[node].savedAt = timeline.now
     }
 
     /// Starts the process again, with what is on its disk.
-    mutating func restart(_ node: Int, after kind: Fault.Kind, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func restart(_ node: Int, after kind: Fault.Kind, network: inout Network, timeline: inout Timeline) {
         nodes[node].stops -= 1
         guard nodes[node].stops == 0 else { return }
         let stoppedAt = nodes[node].stoppedAt
@@ -46,7 +45,7 @@ extension Cluster {
         nodes[node].beganAt = timeline.now
         nodes[node].wasPromoted = false
         if !wasSafe { timeline.record(.nodeForgot(node, asOf: stoppedAt)) }
-        loseKeys(node, isSeen: true, &timeline) { [options] state, time in
+        loseKeys(node, isSeen: true, timeline: &timeline) { [options] state, time in
             switch state.memory(losingPower: kind == .nodePowerLoss, snapshotPeriod: options.snapshotPeriod) {
             case .nothing: state.change(at: time) { $0.forgetAll() }
             case .asOf(let moment): state.restore(asOf: moment)
@@ -59,54 +58,54 @@ extension Cluster {
         nodes[node].logEndedAt = -Clock.never
         nodes[node].logReadyAt = -Clock.never
         nodes[node].power = .up
-        recordServing(node, &timeline)
+        recordServing(node, timeline: &timeline)
         if nodes[node].keys.contains(where: { $0 != nil }) { timeline.mark(.nodeRestartedWithKeys) }
         timeline.trace(.node, node: node, "up")
-        traceKeys(node, &timeline)
-        network.deliverWaiting(toNode: node, &timeline)
+        traceKeys(node, timeline: &timeline)
+        network.deliverWaiting(toNode: node, timeline: &timeline)
     }
 
     /// Replaces the node with a replica at the same address. Its connections are left open.
-    mutating func replace(_ node: Int, lag: Int64, _ timeline: inout Timeline) {
+    mutating func replace(_ node: Int, lag: Int64, timeline: inout Timeline) {
         if nodes[node].power == .up { timeline.record(.nodeStopped(node)) }
         timeline.record(.nodeForgot(node, asOf: timeline.now))
-        loseKeys(node, isSeen: true, &timeline) { $0.restore(asOf: $1 - lag) }
+        loseKeys(node, isSeen: true, timeline: &timeline) { $0.restore(asOf: $1 - lag) }
         nodes[node].incarnation += 1
         nodes[node].beganAt = timeline.now
         nodes[node].failovers += 1
         nodes[node].wasPromoted = false
         if nodes[node].stored.isReplica { timeline.record(.nodeIsReplica(node, false)) }
         nodes[node].stored.isReplica = false
-        if nodes[node].power == .up { recordServing(node, &timeline) }
+        if nodes[node].power == .up { recordServing(node, timeline: &timeline) }
         nodes[node].stored.forgetScripts()
     }
 
     /// Replaces the node, and keeps the old primary for the connections that it has.
-    mutating func depose(_ node: Int, lag: Int64, _ network: inout Network, _ timeline: inout Timeline) {
-        endDeposed(node, &network, &timeline)
+    mutating func depose(_ node: Int, lag: Int64, network: inout Network, timeline: inout Timeline) {
+        endDeposed(node, network: &network, timeline: &timeline)
         if nodes[node].power == .up, nodes[node].store == .redis {
             deposed[node] = nodes[node]
             timeline.record(.nodeDeposed(node))
         }
-        replace(node, lag: lag, &timeline)
+        replace(node, lag: lag, timeline: &timeline)
         nodes[node].wasPromoted = true
-        if deposed[node] == nil { network.closeAll(of: node, &timeline) }
+        if deposed[node] == nil { network.closeAll(of: node, timeline: &timeline) }
     }
 
-    mutating func endDeposed(_ node: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func endDeposed(_ node: Int, network: inout Network, timeline: inout Timeline) {
         guard let old = deposed[node].take() else { return }
-        network.closeAll(of: node, incarnation: old.incarnation, &timeline)
+        network.closeAll(of: node, incarnation: old.incarnation, timeline: &timeline)
     }
 
     /// Deletes all keys. Clients of Redis see that by its record, before they count another vote.
-    mutating func flush(_ node: Int, _ timeline: inout Timeline) {
+    mutating func flush(_ node: Int, timeline: inout Timeline) {
         let isSeen = nodes[node].store == .redis && nodes[node].facts(as: node, at: timeline.now).ownRecord != nil
         if isSeen { timeline.record(.nodeForgot(node, asOf: timeline.now)) }
-        loseKeys(node, isSeen: isSeen, &timeline) { node, time in node.change(at: time) { $0.forgetAll() } }
+        loseKeys(node, isSeen: isSeen, timeline: &timeline) { node, time in node.change(at: time) { $0.forgetAll() } }
     }
 
     /// Makes a replica the primary. It keeps its connections.
-    mutating func promote(_ node: Int, _ timeline: inout Timeline) {
+    mutating func promote(_ node: Int, timeline: inout Timeline) {
         guard nodes[node].stored.isReplica else { return }
         nodes[node].stored.isReplica = false
         nodes[node].wasPromoted = true
@@ -118,26 +117,27 @@ extension Cluster {
 
     /// Restores the virtual machine from a snapshot of its memory. The process stays the same, so clients cannot see
     /// it; but it does not know their connections, so these end.
-    mutating func restoreMachine(_ node: Int, age: Int64, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func restoreMachine(_ node: Int, age: Int64, network: inout Network, timeline: inout Timeline) {
         guard nodes[node].power == .up else { return }
-        guard nodes[node].store == .redis else { return restoreDisk(node, age: age, &network, &timeline) }
-        loseKeys(node, &timeline) { $0.restore(asOf: max($1 - age, $0.beganAt)) }
-        network.closeAll(of: node, &timeline)
+        guard nodes[node].store == .redis else {
+            return restoreDisk(node, age: age, network: &network, timeline: &timeline)
+        }
+        loseKeys(node, timeline: &timeline) { $0.restore(asOf: max($1 - age, $0.beganAt)) }
+        network.closeAll(of: node, timeline: &timeline)
         timeline.trace(.node, node: node, "restored from a snapshot")
     }
 
     /// Restarts a database on an old copy of its disk. The operator then overwrites its record, as docs/stores.md says.
-    private mutating func restoreDisk(_ node: Int, age: Int64, _ network: inout Network, _ timeline: inout Timeline) {
-        stop(node, .down, &network, &timeline)
+    private mutating func restoreDisk(_ node: Int, age: Int64, network: inout Network, timeline: inout Timeline) {
+        stop(node, power: .down, network: &network, timeline: &timeline)
         timeline.record(.nodeForgot(node, asOf: timeline.now))
-        loseKeys(node, isSeen: true, &timeline) { $0.restore(asOf: $1 - age) }
+        loseKeys(node, isSeen: true, timeline: &timeline) { $0.restore(asOf: $1 - age) }
         nodes[node].change(at: timeline.now) { $0.record = "restored" }
-        restart(node, after: .nodeKill, &network, &timeline)
+        restart(node, after: .nodeKill, network: &network, timeline: &timeline)
     }
 
     /// Changes the persistence. A log that is switched on contains all keys once it is written.
-    mutating func setPersistence(_ node: Int, _ persistence: SimulationOptions.Persistence, _ timeline: inout Timeline)
-    {
+    mutating func setPersistence(_ node: Int, persistence: SimulationOptions.Persistence, timeline: inout Timeline) {
         guard nodes[node].store == .redis else { return }
         let before = nodes[node].persistence
         nodes[node].persistence = persistence
@@ -157,7 +157,7 @@ extension Cluster {
     /// Changes a node's memory from outside. `isSeen`: the node has a new process, so clients can see that its memory
     /// may have changed.
     mutating func loseKeys(
-        _ node: Int, isSeen: Bool = false, _ timeline: inout Timeline, _ change: (inout SimulatedNode, Int64) -> Void
+        _ node: Int, isSeen: Bool = false, timeline: inout Timeline, _ change: (inout SimulatedNode, Int64) -> Void
     ) {
         let before = nodes[node].keys
         let numbers = before.indices.map { nodes[node].stored.highest($0) }
@@ -167,8 +167,8 @@ extension Cluster {
         for resource in before.indices {
             let after = nodes[node].key(resource)
             if before[resource]?.attempt != after?.attempt || before[resource]?.expiresAt != after?.expiresAt {
-                recordChange(node, resource, isSeen ? .restart : .unseen, &timeline)
-                traceKey(node, resource, &timeline)
+                recordChange(node, resource: resource, cause: isSeen ? .restart : .unseen, timeline: &timeline)
+                traceKey(node, resource: resource, timeline: &timeline)
             }
             if nodes[node].stored.highest(resource) < numbers[resource] {
                 timeline.record(.numberLost(node: node, resource: resource, numbers[resource]))
@@ -176,39 +176,41 @@ extension Cluster {
         }
     }
 
-    mutating func recordChange(_ node: Int, _ resource: Int, _ cause: HistoryRecord.Cause, _ timeline: inout Timeline) {
+    mutating func recordChange(_ node: Int, resource: Int, cause: HistoryRecord.Cause, timeline: inout Timeline) {
         timeline.record(.key(node: node, resource: resource, nodes[node].key(resource).map { $0.record }, cause))
     }
 
     /// Corrects the numbers that `fault` wrote, as far as that loses no token.
-    mutating func correctNumbers(_ node: Int, after fault: Fault, among faults: [Fault], _ timeline: inout Timeline) {
+    mutating func correctNumbers(_ node: Int, after fault: Fault, among faults: [Fault], timeline: inout Timeline) {
         for resource in nodes[node].numbers.indices {
             let numbers = nodes.map { $0.stored.highest(resource) }
-            guard let number = fault.correction(on: node, of: numbers, among: faults, options) else { continue }
+            guard let number = fault.correction(on: node, of: numbers, among: faults, options: options) else {
+                continue
+            }
             nodes[node].correctNumber(resource, to: number, at: timeline.now)
         }
     }
 
-    mutating func jump(_ node: Int, by amount: Int64, _ timeline: inout Timeline) {
+    mutating func jump(_ node: Int, by amount: Int64, timeline: inout Timeline) {
         // Leases do not depend on a clock that can be set.
         guard nodes[node].store != .etcd else { return }
         if amount < 0, nodes[node].power == .up, nodes[node].pauses == 0 {
             let before = nodes[node].keys
             nodes[node].sweepExpired(at: timeline.now)
             for resource in before.indices where before[resource] != nil && nodes[node].key(resource) == nil {
-                recordChange(node, resource, .expired, &timeline)
+                recordChange(node, resource: resource, cause: .expired, timeline: &timeline)
             }
         }
         nodes[node].clock.jump(by: amount, at: timeline.now)
         timeline.record(.nodeClock(node, nodes[node].clock, step: amount))
-        traceKeys(node, &timeline)
+        traceKeys(node, timeline: &timeline)
         timeline.trace(.node, node: node, "clock set by \(Format.length(amount))")
     }
 
-    mutating func setRate(_ node: Int, _ rate: Int64, _ timeline: inout Timeline) {
+    mutating func setRate(_ node: Int, rate: Int64, timeline: inout Timeline) {
         nodes[node].clock.setRate(rate, at: timeline.now)
         timeline.record(.nodeClock(node, nodes[node].clock, step: 0))
-        traceKeys(node, &timeline)
+        traceKeys(node, timeline: &timeline)
         timeline.trace(.node, node: node, "clock off by \(Format.decimal(rate, per: 1_000)) ppm")
     }
 }

@@ -8,7 +8,7 @@ extension Cluster {
     ///
     /// What gathers while a transaction is under way is the next one. A transaction that changes an entry waits for those that change
     /// it already. So a client that gave up may still get the lock.
-    mutating func commitTime(over index: Int, _ network: inout Network, at now: Int64) -> Int64 {
+    mutating func commitTime(over index: Int, network: inout Network, at now: Int64) -> Int64 {
         if let transaction = network.connections[index].transaction { return transaction.commitsAt }
         let node = network.connections[index].node
         var begins = now

@@ -29,7 +29,7 @@ struct Cluster: Sendable {
                     $0.kind)
             }
         for index in 0..<options.nodes {
-            var random = Randomness(seed: schedule.seed, .clock, index)
+            var random = Randomness(seed: schedule.seed, purpose: .clock, index: index)
             // Wall clocks of nodes usually agree to within seconds, but need not.
             let offset = 1_700_000_000_000_000_000 + random.within(-Self.clockOffset...Self.clockOffset)
             var node = SimulatedNode(
@@ -39,7 +39,7 @@ struct Cluster: Sendable {
             // The other stores keep every write, and know no scripts.
             node.persistence = node.store == .redis ? options.persistence : .aofAlways
             (node.stored.hasScripts, node.stored.hasQueues) = (node.store == .redis, node.store == .redis)
-            node.memoryRandom = Randomness(seed: schedule.seed, .node, index)
+            node.memoryRandom = Randomness(seed: schedule.seed, purpose: .node, index: index)
             // As after `redlock init`, so that a run does not begin with a quarantine.
             let incarnation = node.facts(as: index, at: 0).incarnation
             node.stored.record = NodeRecord(incarnation: incarnation, id: 1, cause: .declaredEmpty).description
@@ -51,11 +51,11 @@ struct Cluster: Sendable {
     func recordBeginning(_ timeline: inout Timeline) {
         for node in nodes.indices {
             timeline.record(.nodeClock(node, nodes[node].clock, step: 0))
-            recordServing(node, &timeline)
+            recordServing(node, timeline: &timeline)
         }
     }
 
-    func recordServing(_ node: Int, _ timeline: inout Timeline) {
+    func recordServing(_ node: Int, timeline: inout Timeline) {
         timeline.record(.nodeServes(node, run: nodes[node].name(as: node)))
     }
 
@@ -71,7 +71,7 @@ struct Cluster: Sendable {
 
 extension Cluster {
     /// Takes the messages that have arrived at a node over a connection.
-    mutating func receive(over index: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    mutating func receive(over index: Int, network: inout Network, timeline: inout Timeline) {
         network.connections[index].toNode.isScheduled = false
         let node = network.connections[index].node
         let link = network.link(of: index)
@@ -79,41 +79,46 @@ extension Cluster {
         while network.connections[index].generation == generation,
             let arrival = network.connections[index].toNode.nextArrival
         {
-            if arrival > timeline.now { return network.scheduleToNode(index, &timeline) }
+            if arrival > timeline.now { return network.scheduleToNode(index, timeline: &timeline) }
             if network.links[link].blocksToNode > 0 || nodes[node].power == .dark {
                 return network.connections[index].toNode.block(at: timeline.now)
             }
             network.connections[index].toNode.blockedSince = -1
             if let old = deposed[node]?.incarnation, network.connections[index].incarnation == old {
                 takeAsDeposed(
-                    network.connections[index].toNode.messages.popFirst()!.message, index, &network, &timeline)
+                    network.connections[index].toNode.messages.popFirst()!.message, index: index, network: &network,
+                    timeline: &timeline)
                 continue
             }
-            if nodes[node].power == .down { return network.closeByNode(index, Connection.refusal, &timeline) }
+            if nodes[node].power == .down {
+                return network.closeByNode(index, reason: Connection.refusal, timeline: &timeline)
+            }
             // The kernel keeps the message until the process runs.
             if nodes[node].pauses > 0 { return }
             if let incarnation = network.connections[index].incarnation, incarnation != nodes[node].incarnation {
-                return network.closeByNode(index, Connection.reset, &timeline)
+                return network.closeByNode(index, reason: Connection.reset, timeline: &timeline)
             }
             if nodes[node].busyUntil > timeline.now {
-                return network.scheduleToNode(index, notBefore: nodes[node].busyUntil, &timeline)
+                return network.scheduleToNode(index, notBefore: nodes[node].busyUntil, timeline: &timeline)
             }
             if nodes[node].store != .redis, case .command = network.connections[index].toNode.messages.first?.message {
-                let commitsAt = commitTime(over: index, &network, at: timeline.now)
+                let commitsAt = commitTime(over: index, network: &network, at: timeline.now)
                 guard commitsAt <= timeline.now else {
-                    return network.scheduleToNode(index, notBefore: commitsAt, &timeline)
+                    return network.scheduleToNode(index, notBefore: commitsAt, timeline: &timeline)
                 }
                 network.connections[index].transaction!.commands -= 1
                 if network.connections[index].transaction!.commands == 0 {
                     network.connections[index].transaction = nil
                 }
             }
-            take(network.connections[index].toNode.messages.popFirst()!.message, index, &network, &timeline)
+            take(
+                network.connections[index].toNode.messages.popFirst()!.message, index: index, network: &network,
+                timeline: &timeline)
         }
     }
 
     private mutating func take(
-        _ message: Connection.ToNode, _ index: Int, _ network: inout Network, _ timeline: inout Timeline
+        _ message: Connection.ToNode, index: Int, network: inout Network, timeline: inout Timeline
     ) {
         let node = network.connections[index].node
         switch message {
@@ -123,24 +128,28 @@ extension Cluster {
             // Two more ways, because the handshake follows the handshake.
             let handshake = 2 * network.links[network.link(of: index)].delay
             network.send(
-                .connected(self.handshake(of: node, at: timeline.now)), over: index, after: handshake, &timeline)
+                .connected(self.handshake(of: node, at: timeline.now)), over: index, after: handshake,
+                timeline: &timeline)
         case .command(let command, let attempt):
             let isLook = command.operation == .ask(.identity)
             let reply =
-                isLook ? probe(node, at: timeline.now) : execute(command, attempt, index, &network, &timeline)
+                isLook
+                ? probe(node, at: timeline.now)
+                : execute(command, attempt: attempt, index: index, network: &network, timeline: &timeline)
             if case .identity = reply { network.connections[index].record = nodes[node].stored.record }
             // The library's link to Redis reads the record behind such a command, and ends the connection if it has changed.
             let checksRecord = options.toleratesAmnesia && nodes[node].store == .redis && command.verb != nil
             if checksRecord, network.connections[index].record != nodes[node].stored.record {
-                return network.closeByNode(index, Connection.reset, &timeline)
+                return network.closeByNode(index, reason: Connection.reset, timeline: &timeline)
             }
             if !network.connections[index].isClosedByClient {
                 network.send(
                     .reply(Connection.Reply(answer: reply, verb: command.verb, attempt: attempt)),
                     over: index,
-                    after: max(nodes[node].busyUntil - timeline.now, 0) + Self.usualService, &timeline)
+                    after: max(nodes[node].busyUntil - timeline.now, 0) + Self.usualService, timeline: &timeline)
             }
-        case .subscribe(let isWanted, let resource): subscribe(index, to: resource, isWanted, &network, &timeline)
+        case .subscribe(let isWanted, let resource):
+            subscribe(index, to: resource, isWanted: isWanted, network: &network, timeline: &timeline)
         case .close:
             network.free(index)
         }
@@ -148,10 +157,10 @@ extension Cluster {
 
     /// Lets a deposed primary answer. Its keys are not in the history, because they keep no new connection out.
     private mutating func takeAsDeposed(
-        _ message: Connection.ToNode, _ index: Int, _ network: inout Network, _ timeline: inout Timeline
+        _ message: Connection.ToNode, index: Int, network: inout Network, timeline: inout Timeline
     ) {
         guard case .command(let command, let attempt) = message else {
-            return take(message, index, &network, &timeline)
+            return take(message, index: index, network: &network, timeline: &timeline)
         }
         let node = network.connections[index].node
         let answer =
@@ -169,7 +178,7 @@ extension Cluster {
         }
         guard !network.connections[index].isClosedByClient else { return }
         let reply = Connection.Reply(answer: answer, verb: command.verb, attempt: attempt)
-        network.send(.reply(reply), over: index, after: Self.usualService, &timeline)
+        network.send(.reply(reply), over: index, after: Self.usualService, timeline: &timeline)
     }
 
     /// The time that a healthy node takes for a command, in nanoseconds.
@@ -177,7 +186,7 @@ extension Cluster {
 
     /// Changes a subscription, and confirms it.
     private func subscribe(
-        _ index: Int, to resource: Int, _ isWanted: Bool, _ network: inout Network, _ timeline: inout Timeline
+        _ index: Int, to resource: Int, isWanted: Bool, network: inout Network, timeline: inout Timeline
     ) {
         if isWanted {
             network.connections[index].subscriptions.insert(resource)
@@ -186,21 +195,21 @@ extension Cluster {
         }
         guard !network.connections[index].isClosedByClient else { return }
         network.send(
-            .push(isWanted ? .subscribed : .unsubscribed), over: index, &timeline)
+            .push(isWanted ? .subscribed : .unsubscribed), over: index, timeline: &timeline)
     }
 
     // MARK: Resets
 
     /// Resets the connections of a link. The one for subscriptions is reset with a chance of one half.
-    mutating func reset(_ link: Int, _ network: inout Network, _ timeline: inout Timeline) {
-        cut(network.links[link].connection, link, &network, &timeline)
+    mutating func reset(_ link: Int, network: inout Network, timeline: inout Timeline) {
+        cut(network.links[link].connection, link: link, network: &network, timeline: &timeline)
         if network.links[link].listener >= 0, network.random[link].chance(perMille: 500) {
-            cut(network.links[link].listener, link, &network, &timeline)
+            cut(network.links[link].listener, link: link, network: &network, timeline: &timeline)
         }
     }
 
     /// Resets a connection. Some of the data under way arrives, the rest is lost.
-    private mutating func cut(_ index: Int, _ link: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    private mutating func cut(_ index: Int, link: Int, network: inout Network, timeline: inout Timeline) {
         guard index >= 0, !network.connections[index].isClosedByNode else { return }
         timeline.mark(network.connections[index].role == .subscriptions ? .subscriptionLost : .connectionReset)
         let node = network.connections[index].node
@@ -213,10 +222,10 @@ extension Cluster {
             let next = network.connections[index].toNode.messages.popFirst()
         {
             if case .command(let command, let attempt) = next.message, command.operation != .ask(.identity) {
-                _ = execute(command, attempt, index, &network, &timeline)
+                _ = execute(command, attempt: attempt, index: index, network: &network, timeline: &timeline)
             }
             survivors -= 1
         }
-        network.closeByNode(index, Connection.reset, &timeline)
+        network.closeByNode(index, reason: Connection.reset, timeline: &timeline)
     }
 }

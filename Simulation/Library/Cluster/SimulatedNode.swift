@@ -50,7 +50,7 @@ package struct SimulatedNode: Sendable {
     var stops = 0
     /// The memory faults in force, of which the last one applies.
     var shortages: [(policy: Fault.EvictionPolicy, perMille: Int64)] = []
-    var memoryRandom = Randomness(seed: 0, .node)
+    var memoryRandom = Randomness(seed: 0, purpose: .node)
     /// The defects of its answers to INFO, of which the last one applies; and the number of wrong answers so far.
     var handshakeDefects: [Fault.HandshakeDefect] = []
     var wrongHandshakes = 0

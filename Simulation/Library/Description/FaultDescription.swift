@@ -7,8 +7,9 @@ package struct FaultDescription: Sendable {
     static let occurrenceLimit = 2_000
 
     static let options = [
-        Option("at", .text("FAULT"), "a fault, such as '10s kill node 2 for 5s'; repeatable"),
-        Option("every", .text("FAULT"), "a fault that recurs at random; `redlock-sim help faults` lists all"),
+        Option("at", value: .text("FAULT"), help: "a fault, such as '10s kill node 2 for 5s'; repeatable"),
+        Option(
+            "every", value: .text("FAULT"), help: "a fault that recurs at random; `redlock-sim help faults` lists all"),
     ]
 
     /// `at` or `every`.
@@ -122,7 +123,7 @@ extension FaultDescription {
             sources = sources.flatMap { source in (1...count).map { source.with(key, number: Int64($0)) } }
         }
         return try sources.enumerated().flatMap { index, source in
-            var random = Randomness(seed: seed, .experiment, stream, index)
+            var random = Randomness(seed: seed, purpose: .experiment, index: stream, epoch: index)
             return try times(until: end, atMost: Self.occurrenceLimit / sources.count, using: &random).map { time in
                 var fault = source
                 fault.timing = "at"

@@ -85,7 +85,7 @@ package struct FaultSyntax: Sendable {
     package static var manual: String {
         let entries = all.map { syntax in
             let defaults = ["for", "lag"].compactMap { key in syntax.parameters[key].map { "(\(key) \($0))" } }
-            let lines = Page.wrapped(([syntax.help] + defaults).joined(separator: " "), Page.columns - 6)
+            let lines = Page.wrapped(([syntax.help] + defaults).joined(separator: " "), columns: Page.columns - 6)
             return (["  " + syntax.example] + lines).joined(separator: "\n      ")
         }
         return """

@@ -3,23 +3,25 @@ import RedlockCommandSupport
 extension Load {
     static let options = [
         Option(
-            "workload", .choice("KIND", Kind.allCases.map(\.rawValue)),
-            "requests, job or leader (job; with --rate, requests). Without a rate, client 1 holds the lock first, "
+            "workload", value: .choice("KIND", Kind.allCases.map(\.rawValue)),
+            help:
+                "requests, job or leader (job; with --rate, requests). Without a rate, client 1 holds the lock first, "
                 + "and the others wait"),
         Option(
-            "rate", .text("N/TIME"),
-            "total rate of all clients. Requests arrive at random (10/s). Jobs are due at fixed times, as with 1/5m; "
+            "rate", value: .text("N/TIME"),
+            help:
+                "total rate of all clients. Requests arrive at random (10/s). Jobs are due at fixed times, as with 1/5m; "
                 + "without a rate, they run one after the other"),
         Option(
-            "work", .text("TIME"),
-            "time under the lock, or a range such as 10ms..2s (requests 50ms, job 1m, leader forever)"),
+            "work", value: .text("TIME"),
+            help: "time under the lock, or a range such as 10ms..2s (requests 50ms, job 1m, leader forever)"),
         Option(
-            "wait", .text("TIME"),
-            "how long to wait for a holder; a quarantine does not count (requests 0s, otherwise forever)"),
-        Option("locks", .text("N"), "names that requests choose from, at most \(lockLimit) (1000)"),
+            "wait", value: .text("TIME"),
+            help: "how long to wait for a holder; a quarantine does not count (requests 0s, otherwise forever)"),
+        Option("locks", value: .text("N"), help: "names that requests choose from, at most \(lockLimit) (1000)"),
         Option(
-            "duration", .text("TIME"),
-            "length of the run (enough for the faults, and then for a TTL and a quarantine or for the work)"),
+            "duration", value: .text("TIME"),
+            help: "length of the run (enough for the faults, and then for a TTL and a quarantine or for the work)"),
     ]
 
     static let lockLimit = 10_000

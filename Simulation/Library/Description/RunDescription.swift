@@ -159,7 +159,7 @@ extension RunDescription {
     }
 
     private func randomSchedule() throws -> Schedule {
-        var schedule = try Schedule(random: seed(), profile()) { options in
+        var schedule = try Schedule(random: seed(), profile: profile()) { options in
             try applySettings(to: &options)
             options.leaveTimeForRoundTrips()
         }

@@ -11,8 +11,8 @@ struct RunSetting: Sendable {
     let apply: @Sendable (SettingValue, inout SimulationOptions) throws -> Void
 
     var option: Option {
-        guard let placeholder else { return Option(name, help) }
-        return Option(name, .text(placeholder), "\(help) (\(defaultValue))")
+        guard let placeholder else { return Option(name, help: help) }
+        return Option(name, value: .text(placeholder), help: "\(help) (\(defaultValue))")
     }
 
     /// In the order in which they are applied: `fencing` needs the number of `clients`.
@@ -114,12 +114,12 @@ struct RunSetting: Sendable {
     ]
 
     static let randomness = [
-        Option("seed", .text("N"), "seed of all random choices; the first one of many runs (1)"),
+        Option("seed", value: .text("N"), help: "seed of all random choices; the first one of many runs (1)"),
         Option(
-            "profile", .choice("PROFILE", Profile.allCases.map(\.rawValue)),
-            "for maintainers: draw the workload, the faults and unnamed settings at random: "
+            "profile", value: .choice("PROFILE", Profile.allCases.map(\.rawValue)),
+            help: "for maintainers: draw the workload, the faults and unnamed settings at random: "
                 + Profile.allCases.map(\.rawValue).alternatives),
-        Option("mutant", .text("NAME"), "with --profile: add a bug of `mutants --list`"),
+        Option("mutant", value: .text("NAME"), help: "with --profile: add a bug of `mutants --list`"),
     ]
 }
 

@@ -12,7 +12,8 @@ extension ExperimentResult {
             let description = try experiment.shrunkRun(example.run, showing: example.symptom)
             var simulation = Simulation(try description.schedule(), tracing: true)
             let outcome = simulation.run()
-            let report = RunReport(simulation.schedule, outcome, simulation.trace, command: description.command())
+            let report = RunReport(
+                simulation.schedule, outcome: outcome, trace: simulation.trace, command: description.command())
             return (timelineName(ofRun: example.run), report.html)
         }
     }
@@ -48,14 +49,14 @@ extension ExperimentResult {
         let command = "\(experiment.base.command("experiment"))\(options) --seeds \(experiment.seeds)"
         let body = zip(table.dropFirst(), rows).map { cells, row in
             let link = row.example.map { "<a href=\"\(timelineName(ofRun: $0.run))\">\($0.symptom.title)</a>" }
-            return "<tr>\(Markup.elements("td", cells))<td>\(link ?? "")</td></tr>"
+            return "<tr>\(Markup.elements("td", texts: cells))<td>\(link ?? "")</td></tr>"
         }
         return Markup.page(
             title: "Experiment",
             body: """
                 <pre>\(Markup.escaped(command))</pre>
                 <pre class="help">\(Markup.escaped(experiment.setup.joined(separator: "\n")))</pre>
-                <table><tr>\(Markup.elements("th", table[0] + ["timeline"]))</tr>
+                <table><tr>\(Markup.elements("th", texts: table[0] + ["timeline"]))</tr>
                 \(body.joined(separator: "\n"))
                 </table>
                 <p>\(Markup.escaped(caption))</p>

@@ -54,10 +54,10 @@ struct Plot {
         text += axes + series.labels.indices.map(line).joined()
         for (index, name) in names.enumerated() {
             let y = legend + Double(index) * Self.legendLine
-            text += path(index, [(Self.left, y - 4), (Self.left + 40, y - 4)])
-            text += marker(index, Self.left + 20, y - 4)
+            text += path(index, points: [(Self.left, y - 4), (Self.left + 40, y - 4)])
+            text += marker(index, x: Self.left + 20, y: y - 4)
             let mark = series.defaults.contains(name) && name != "default" ? " (default)" : ""
-            text += label("\(series.name) = \(name)\(mark)", Self.left + 50, y, "start")
+            text += label("\(series.name) = \(name)\(mark)", x: Self.left + 50, y: y, anchor: "start")
         }
         return text + "</svg>\n"
     }
@@ -89,19 +89,19 @@ struct Plot {
     private func y(_ value: Double) -> Double { Self.top + Self.height * (1 - value / scaleEnd) }
 
     private var axes: String {
-        var text = label(title.capitalizedFirst, Self.left, 18, "start", "title")
+        var text = label(title.capitalizedFirst, x: Self.left, y: 18, anchor: "start", style: "title")
         for step in 0...4 {
             let value = scaleEnd * Double(step) / 4
-            text += rule(step == 0 ? "axis" : "grid", (Self.left, y(value)), (Self.left + width, y(value)))
-            text += label(number(value), Self.left - 6, y(value) + 4, "end")
+            text += rule(step == 0 ? "axis" : "grid", from: (Self.left, y(value)), to: (Self.left + width, y(value)))
+            text += label(number(value), x: Self.left - 6, y: y(value) + 4, anchor: "end")
         }
         for (point, name) in horizontal.labels.enumerated() {
-            text += label(name, x(point), y(0) + 18, "middle")
+            text += label(name, x: x(point), y: y(0) + 18, anchor: "middle")
             if horizontal.defaults.contains(name), name != "default" {
-                text += label("(default)", x(point), y(0) + 32, "middle")
+                text += label("(default)", x: x(point), y: y(0) + 32, anchor: "middle")
             }
         }
-        return text + label(horizontal.name, Self.left + width / 2, y(0) + 48, "middle", "title")
+        return text + label(horizontal.name, x: Self.left + width / 2, y: y(0) + 48, anchor: "middle", style: "title")
     }
 
     private func line(_ index: Int) -> String {
@@ -112,14 +112,14 @@ struct Plot {
         }
         let bars = points.map { x, estimate in
             rule(
-                "s\(index % Self.strokes.count)", (x, y(estimate.interval.lowerBound)),
-                (x, y(estimate.interval.upperBound)))
-                + marker(index, x, y(estimate.value))
+                "s\(index % Self.strokes.count)", from: (x, y(estimate.interval.lowerBound)),
+                to: (x, y(estimate.interval.upperBound)))
+                + marker(index, x: x, y: y(estimate.value))
         }
-        return path(index, points.map { ($0.x, y($0.estimate.value)) }) + bars.joined()
+        return path(index, points: points.map { ($0.x, y($0.estimate.value)) }) + bars.joined()
     }
 
-    private func path(_ index: Int, _ points: [(Double, Double)]) -> String {
+    private func path(_ index: Int, points: [(Double, Double)]) -> String {
         guard isOrdered else { return "" }
         let index = index % Self.strokes.count
         let dash = Self.strokes[index].2
@@ -128,7 +128,7 @@ struct Plot {
     }
 
     /// Draws the marker of a line. Each line has its own shape.
-    private func marker(_ index: Int, _ x: Double, _ y: Double) -> String {
+    private func marker(_ index: Int, x: Double, y: Double) -> String {
         let fill = "class=\"f\(index % Self.strokes.count)\""
         func polygon(_ points: [(Double, Double)]) -> String {
             "<polygon \(fill) points=\"\(list(points.map { (x + $0.0, y + $0.1) }))\"/>\n"
@@ -142,11 +142,11 @@ struct Plot {
         }
     }
 
-    private func rule(_ style: String, _ from: (Double, Double), _ to: (Double, Double)) -> String {
+    private func rule(_ style: String, from: (Double, Double), to: (Double, Double)) -> String {
         "<line class=\"\(style)\" x1=\"\(number(from.0))\" y1=\"\(number(from.1))\" x2=\"\(number(to.0))\" y2=\"\(number(to.1))\"/>\n"
     }
 
-    private func label(_ text: String, _ x: Double, _ y: Double, _ anchor: String, _ style: String? = nil) -> String {
+    private func label(_ text: String, x: Double, y: Double, anchor: String, style: String? = nil) -> String {
         "<text\(style.map { " class=\"\($0)\"" } ?? "") x=\"\(number(x))\" y=\"\(number(y))\" text-anchor=\"\(anchor)\">"
             + "\(Markup.escaped(text))</text>\n"
     }

@@ -35,7 +35,7 @@ package struct Branch: Sendable {
             history.combine(record)
             // Schedules have whole microseconds.
             let time = record.at / 1_000 * 1_000
-            if (last..<schedule.healAt).contains(time) { deviations += Self.deviations(at: record, time) }
+            if (last..<schedule.healAt).contains(time) { deviations += Self.deviations(at: record, time: time) }
         }
         var seen = Set(schedule.faults.map(Deviation.fault) + schedule.script.map(Deviation.step))
         let branches = deviations.filter { seen.insert($0).inserted }.map(adding)
@@ -61,7 +61,7 @@ package struct Branch: Sendable {
     }
 
     /// The deviations that begin just before a message is sent, executed or read.
-    private static func deviations(at record: TraceRecord, _ time: Int64) -> [Deviation] {
+    private static func deviations(at record: TraceRecord, time: Int64) -> [Deviation] {
         func fault(_ kind: Fault.Kind, for length: Int64 = 0, _ direction: Fault.Direction = .both) -> Fault {
             var fault = Fault(kind, at: time, for: SimulationOptions.milliseconds(length))
             if kind.target != .client { fault.nodes = [record.node] }

@@ -7,7 +7,7 @@ package struct Exploration: Sendable {
     /// Runs in which a promise was broken after an assumption.
     package private(set) var explained = 0
     /// The first violation. The walk ends there.
-    package private(set) var failure: Tally.Failure?
+    package private(set) var failure: SweepTotals.Failure?
     /// Whether the walk was stopped before its end.
     package private(set) var isCut = false
     /// The histories that were followed, with the number of deviations that were left then.
@@ -18,21 +18,21 @@ package struct Exploration: Sendable {
     /// Runs the branch, and all that have up to `depth` more deviations.
     package mutating func explore(_ branch: Branch, depth: Int, until isOver: () -> Bool = { false }) {
         guard failure == nil, !isCut else { return }
-        guard depth > 0 else { return count(branch.run(), of: branch) }
+        guard depth > 0 else { return record(branch.run(), of: branch) }
         let visit = branch.visit()
-        count(visit.outcome, of: branch)
+        record(visit.outcome, of: branch)
         guard depths[visit.history, default: 0] < depth else { return merged += 1 }
         depths[visit.history] = depth
         isCut = isOver()
         for next in visit.branches { explore(next, depth: depth - 1, until: isOver) }
     }
 
-    private mutating func count(_ outcome: Outcome, of branch: Branch) {
+    private mutating func record(_ outcome: Outcome, of branch: Branch) {
         runs += 1
         steps += outcome.events
         if outcome.verdict == .inconclusive { explained += 1 }
         if outcome.verdict == .violated, let violation = outcome.worst {
-            failure = Tally.Failure(schedule: branch.schedule, violation: violation)
+            failure = SweepTotals.Failure(schedule: branch.schedule, violation: violation)
         }
     }
 

@@ -16,7 +16,7 @@ enum FencingSimulation: Int, CaseIterable {
     case mixed
 
     init(seed: UInt64) {
-        var random = Randomness(seed: seed, .fencing, 1)
+        var random = Randomness(seed: seed, purpose: .fencing, index: 1)
         self = random.choose(Self.allCases)
     }
 }
@@ -45,7 +45,7 @@ extension Schedule {
     mutating func plantNumbers() {
         fence()
         options.nodes = max(options.nodes, 3)
-        var random = Randomness(seed: seed, .test, 1)
+        var random = Randomness(seed: seed, purpose: .test, index: 1)
         var time = random.below(options.ttl)
         while time < healAt {
             var fault = Fault(
@@ -66,7 +66,7 @@ extension Schedule {
         equalProposals: Bool = false, writingLate: Bool = false, losingConnections: Bool = false,
         settingNodeClocks: Bool = false, forgettingNumbers: Bool = false
     ) {
-        var random = Randomness(seed: seed, .test)
+        var random = Randomness(seed: seed, purpose: .test)
         options.persistence = .aofAlways
         options.clients = max(options.clients, 3)
         fenceAll()

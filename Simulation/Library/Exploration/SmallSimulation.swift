@@ -9,23 +9,23 @@ package struct SmallSimulation: Sendable {
 
     package static let all = [2, 3].flatMap { nodes in
         [
-            SmallSimulation("plain", nodes) { $0.contend() },
-            SmallSimulation("fencing", nodes) { schedule in
+            SmallSimulation("plain", nodes: nodes) { $0.contend() },
+            SmallSimulation("fencing", nodes: nodes) { schedule in
                 // The clock of client 0 is ahead, so client 1 has to raise its number.
                 schedule.options.fencedClients = 2
                 schedule.fault(.clientClockJump, at: 50, clients: [0], amount: 30_000)
                 schedule.contend()
                 schedule.acquire(1, at: 450, wait: 500)
             },
-            SmallSimulation("extension", nodes) { schedule in
+            SmallSimulation("extension", nodes: nodes) { schedule in
                 schedule.acquire(0, at: 100, autoRenew: true)
                 schedule.acquire(1, at: 450, wait: 700)
-                schedule.then(.release, 0, at: 700)
+                schedule.then(.release, worker: 0, at: 700)
             },
         ]
     }
 
-    private init(_ name: String, _ nodes: Int, _ script: (inout Schedule) -> Void) {
+    private init(_ name: String, nodes: Int, _ script: (inout Schedule) -> Void) {
         var schedule = Schedule(seed: 1)
         (schedule.options.nodes, schedule.options.clients, schedule.options.scripted) = (nodes, 2, true)
         schedule.options.ttl = SimulationOptions.milliseconds(Self.ttl)
@@ -46,7 +46,7 @@ extension Schedule {
     fileprivate mutating func contend() {
         for client in 0..<2 {
             acquire(client, at: 100 + Double(client) / 4, wait: 700)
-            for time in [120, 400] { then(.release, client, at: Double(time + client)) }
+            for time in [120, 400] { then(.release, worker: client, at: Double(time + client)) }
         }
     }
 }

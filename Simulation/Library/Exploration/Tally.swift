@@ -1,5 +1,5 @@
 /// The totals of many runs.
-package struct Tally: Sendable {
+package struct SweepTotals: Sendable {
     package var runs = 0
     /// The seeds of the runs with two holders, whatever the cause.
     package var seedsWithOverlap: [UInt64] = []
@@ -40,7 +40,7 @@ package struct Tally: Sendable {
 
     package init() {}
 
-    package mutating func add(_ schedule: Schedule, _ outcome: Outcome) {
+    package mutating func add(_ schedule: Schedule, outcome: Outcome) {
         runs += 1
         if !outcome.measurements.overlaps.isEmpty { seedsWithOverlap.append(schedule.seed) }
         grants += outcome.grants
@@ -65,7 +65,7 @@ package struct Tally: Sendable {
         if outcome.verdict == .violated { violated.append(failure) } else { inconclusive.append(failure) }
     }
 
-    package mutating func add(_ other: Tally) {
+    package mutating func add(_ other: SweepTotals) {
         runs += other.runs
         seedsWithOverlap += other.seedsWithOverlap
         grants += other.grants

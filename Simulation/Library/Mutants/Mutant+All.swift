@@ -16,17 +16,17 @@ extension Mutant {
 
     /// Fails in every run.
     package static var canary: Mutant {
-        var mutant = Mutant("canary", "fails in every run, whatever happens", killedBy: [.canary])
+        var mutant = Mutant("canary", summary: "fails in every run, whatever happens", killedBy: [.canary])
         mutant.isCanary = true
         return mutant
     }
 
     /// A mutant that changes the code of the library. Its patches are in ``Patch/path``.
     static func patched(
-        _ name: String, _ summary: String, killedBy oracles: [Oracle],
+        _ name: String, summary: String, killedBy oracles: [Oracle],
         workload: @escaping @Sendable (inout Schedule) -> Void = { _ in }
     ) -> Mutant {
-        var mutant = Mutant(name, summary, killedBy: oracles)
+        var mutant = Mutant(name, summary: summary, killedBy: oracles)
         (mutant.isPatch, mutant.workload) = (true, workload)
         return mutant
     }
@@ -34,26 +34,28 @@ extension Mutant {
     private static var rulesMutants: [Mutant] {
         [
             patched(
-                "majority-of-union", "while the list of nodes changes, more than half of all nodes count as a quorum",
+                "majority-of-union",
+                summary: "while the list of nodes changes, more than half of all nodes count as a quorum",
                 killedBy: [.quorumMargin, .overlap], workload: { $0.changeNodes() }),
             patched(
-                "quorum-half", "half of the nodes count as a quorum", killedBy: [.quorumMargin, .overlap]),
+                "quorum-half", summary: "half of the nodes count as a quorum", killedBy: [.quorumMargin, .overlap]),
             patched(
-                "validity-ignores-elapsed", "the duration of the acquire is not subtracted from the validity",
+                "validity-ignores-elapsed", summary: "the duration of the acquire is not subtracted from the validity",
                 killedBy: [.quorumMargin, .overlap], workload: { $0.slowReplies() }),
             patched(
-                "start-after-replies", "the start time is read after three quarters of the replies",
+                "start-after-replies", summary: "the start time is read after three quarters of the replies",
                 killedBy: [.quorumMargin, .overlap], workload: { $0.slowReplies() }),
             patched(
-                "start-a-little-late", "the start time is read after an eighth of the time until the replies",
+                "start-a-little-late", summary: "the start time is read after an eighth of the time until the replies",
                 killedBy: [.quorumMargin, .overlap], workload: { $0.slowReplies() }),
             patched(
-                "no-drift", "clock drift is ignored", killedBy: [.quorumMargin, .overlap],
+                "no-drift", summary: "clock drift is ignored", killedBy: [.quorumMargin, .overlap],
                 workload: { $0.spreadClocks() }),
             patched(
-                "one-owner-id", "one owner ID for all attempts of a request", killedBy: [.ownerIDReuse]),
+                "one-owner-id", summary: "one owner ID for all attempts of a request", killedBy: [.ownerIDReuse]),
             patched(
-                "extension-without-quorum", "one vote is enough for an extension", killedBy: [.quorumMargin, .overlap],
+                "extension-without-quorum", summary: "one vote is enough for an extension",
+                killedBy: [.quorumMargin, .overlap],
                 // The clock watch is off because it ends a lease whose key is gone from a needed node, even after such an
                 // extension.
                 workload: {
@@ -61,31 +63,32 @@ extension Mutant {
                     $0.options.watchesClocks = false
                 }),
             patched(
-                "no-release-on-failure", "a failed attempt sends no releases", killedBy: [.orphanKey, .liveness]),
+                "no-release-on-failure", summary: "a failed attempt sends no releases",
+                killedBy: [.orphanKey, .liveness]),
             patched(
-                "release-where-granted", "only nodes that granted get a release", killedBy: [.orphanKey]),
+                "release-where-granted", summary: "only nodes that granted get a release", killedBy: [.orphanKey]),
             patched(
-                "no-jitter", "the pause between attempts is not random", killedBy: [.livelock],
+                "no-jitter", summary: "the pause between attempts is not random", killedBy: [.livelock],
                 workload: {
                     // A wait queue would break the tie.
                     $0.options.stores = [.postgresql]
                     $0.splitVotes()
                 }),
             patched(
-                "lapsed-lease-extended", "an expired lease can be extended", killedBy: [.resurrection],
+                "lapsed-lease-extended", summary: "an expired lease can be extended", killedBy: [.resurrection],
                 workload: { $0.pauseHolders() }),
             patched(
-                "clock-watch-off", "clock jumps are not noticed", killedBy: [.clockWatch],
+                "clock-watch-off", summary: "clock jumps are not noticed", killedBy: [.clockWatch],
                 workload: { $0.jumpMajorities() }),
             patched(
-                "lost-key-ignored", "a key that is missing too early does not count as a clock jump",
+                "lost-key-ignored", summary: "a key that is missing too early does not count as a clock jump",
                 killedBy: [.clockWatch], workload: { $0.strobeBetweenLooks() }),
             patched(
                 "jump-spares-votes",
-                "the vote of a node still counts after its clock jump was detected during the attempt",
+                summary: "the vote of a node still counts after its clock jump was detected during the attempt",
                 killedBy: [.clockWatch], workload: { $0.jumpWhileAcquiring() }),
             patched(
-                "missing-still-confirmed", "a node that reported a missing key still counts as confirmed",
+                "missing-still-confirmed", summary: "a node that reported a missing key still counts as confirmed",
                 killedBy: [.clockWatch],
                 workload: { $0.strobeTheOnlyNodeInReach() }),
         ] + waitingMutants + quarantineMutants
@@ -94,23 +97,25 @@ extension Mutant {
     private static var waitingMutants: [Mutant] {
         [
             patched(
-                "no-check-after-subscribing", "a release between the refusal and the subscription is missed",
+                "no-check-after-subscribing", summary: "a release between the refusal and the subscription is missed",
                 killedBy: [.lostWakeUp, .liveness], workload: { $0.waitInPeace() }),
             patched(
-                "no-fallback", "a waiter without messages never tries again", killedBy: [.lostWakeUp, .liveness],
+                "no-fallback", summary: "a waiter without messages never tries again",
+                killedBy: [.lostWakeUp, .liveness],
                 workload: { $0.waitForForeigners() }),
             patched(
-                "fallback-polls", "a waiter without messages tries every 5 ms", killedBy: [.polling],
+                "fallback-polls", summary: "a waiter without messages tries every 5 ms", killedBy: [.polling],
                 workload: { $0.waitInPeace() }),
             patched(
-                "last-come-first-served", "within a process, the newest request is served first", killedBy: [.order],
+                "last-come-first-served", summary: "within a process, the newest request is served first",
+                killedBy: [.order],
                 workload: { $0.options.workersPerClient = 4 }),
             patched(
                 "overdue-waiters-stay",
-                "a queued request that times out during another request's attempt gets no answer",
+                summary: "a queued request that times out during another request's attempt gets no answer",
                 killedBy: [.answers], workload: { $0.options.workersPerClient = 4 }),
             patched(
-                "split-counts-as-held", "split votes count as a holder", killedBy: [.winner],
+                "split-counts-as-held", summary: "split votes count as a holder", killedBy: [.winner],
                 workload: {
                     $0.splitVotes(); ($0.options.wait, $0.options.nodes) = (0, 3)
                     ($0.options.clients, $0.options.twoSites, $0.options.jitter) = (4, false, $0.options.delay)
@@ -121,16 +126,19 @@ extension Mutant {
     private static var nodeMutants: [Mutant] {
         [
             patched(
-                "delete-without-check", "a release deletes the key whatever its owner ID is", killedBy: [.ownership]),
-            patched(
-                "set-without-nx", "an acquire overwrites another client's key", killedBy: [.ownership, .overlap]),
-            patched(
-                "extend-without-check", "an extension raises the expiry whatever the owner ID is",
+                "delete-without-check", summary: "a release deletes the key whatever its owner ID is",
                 killedBy: [.ownership]),
             patched(
-                "extend-sets-missing", "an extension sets a missing key", killedBy: [.ownership]),
+                "set-without-nx", summary: "an acquire overwrites another client's key",
+                killedBy: [.ownership, .overlap]),
             patched(
-                "release-tells-nobody", "a release deletes the key and publishes nothing", killedBy: [.lostWakeUp],
+                "extend-without-check", summary: "an extension raises the expiry whatever the owner ID is",
+                killedBy: [.ownership]),
+            patched(
+                "extend-sets-missing", summary: "an extension sets a missing key", killedBy: [.ownership]),
+            patched(
+                "release-tells-nobody", summary: "a release deletes the key and publishes nothing",
+                killedBy: [.lostWakeUp],
                 workload: { $0.waitInPeace() }),
         ]
     }
@@ -144,7 +152,7 @@ extension Mutant {
             ),
         ]
         return mistakes.map { name, mistake, summary in
-            var mutant = Mutant(name, summary, killedBy: [.quorumMargin, .overlap])
+            var mutant = Mutant(name, summary: summary, killedBy: [.quorumMargin, .overlap])
             mutant.rollout = mistake
             mutant.workload = { $0.changeNodes() }
             return mutant
@@ -153,29 +161,29 @@ extension Mutant {
 
     private static var clockMutants: [Mutant] {
         var wall = Mutant(
-            "elapsed-from-wall-clock", "time is read from a clock that can be set",
+            "elapsed-from-wall-clock", summary: "time is read from a clock that can be set",
             killedBy: [.quorumMargin, .overlap, .resurrection, .answers, .liveness])
         wall.clock = .wall
         wall.workload = { $0.setClientClocks() }
         var blind = Mutant(
-            "suspend-blind-clock", "the clock stops while the machine is suspended",
+            "suspend-blind-clock", summary: "the clock stops while the machine is suspended",
             killedBy: [.quorumMargin, .overlap])
         blind.clock = .blindToSuspend
         blind.workload = { $0.pauseHolders(.clientSuspend) }
         var withoutWall = Mutant(
-            "client-gain-ignored", "a gain of the wall clock on the boot clock is ignored",
+            "client-gain-ignored", summary: "a gain of the wall clock on the boot clock is ignored",
             killedBy: [.clockWatch])
         withoutWall.clock = .withoutWall
         withoutWall.workload = { $0.stopHolders() }
         var endless = Mutant(
-            "maximum-hold-ignored", "a renewed lease ignores its maximum hold", killedBy: [.limits])
+            "maximum-hold-ignored", summary: "a renewed lease ignores its maximum hold", killedBy: [.limits])
         endless.dropsMaximumHold = true
         endless.workload = {
             $0.options.maximumHolds = 1_000
             $0.options.autoRenewing = 1_000
         }
         var stubborn = Mutant(
-            "maximum-attempts-ignored", "a request ignores its maximum of attempts", killedBy: [.limits])
+            "maximum-attempts-ignored", summary: "a request ignores its maximum of attempts", killedBy: [.limits])
         stubborn.dropsMaximumAttempts = true
         stubborn.workload = { $0.options.maximumAttempts = 1_000 }
         return [wall, blind, withoutWall, endless, stubborn]

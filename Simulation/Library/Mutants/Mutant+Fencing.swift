@@ -5,38 +5,41 @@ import RedlockCore
 extension Mutant {
     static var fencingMutants: [Mutant] {
         var resource = Mutant(
-            "resource-accepts-lower", "the protected resource does not compare the tokens", killedBy: [.outOfOrderWrite]
+            "resource-accepts-lower", summary: "the protected resource does not compare the tokens",
+            killedBy: [.outOfOrderWrite]
         )
         resource.resourceAcceptsLower = true
         resource.workload = { $0.fence(writingLate: true) }
         return [
             patched(
-                "fencing-max-of-counters", "each node counts its grants, and the highest count is the token",
+                "fencing-max-of-counters", summary: "each node counts its grants, and the highest count is the token",
                 killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.fence() }),
             patched(
-                "number-equal-is-acceptance", "a node that already has the number counts as having accepted it",
+                "number-equal-is-acceptance",
+                summary: "a node that already has the number counts as having accepted it",
                 killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.fence(equalProposals: true) }),
             patched(
-                "one-acceptance-is-enough", "one acceptance is enough for a token",
+                "one-acceptance-is-enough", summary: "one acceptance is enough for a token",
                 killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.fence() }),
             patched(
-                "fencing-from-clock", "the token is the client's clock time",
+                "fencing-from-clock", summary: "the token is the client's clock time",
                 killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.fence() }),
             patched(
-                "node-accepts-lower", "a node accepts lower numbers",
+                "node-accepts-lower", summary: "a node accepts lower numbers",
                 killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.fence() }),
             patched(
-                "raise-not-checked-against-token", "a number is raised even if another client has the lock",
+                "raise-not-checked-against-token", summary: "a number is raised even if another client has the lock",
                 killedBy: [.ownership],
                 workload: { $0.fence(losingConnections: true) }),
             patched(
-                "any-number-is-believed", "any reported number is adopted",
+                "any-number-is-believed", summary: "any reported number is adopted",
                 killedBy: [.fencingRange, .liveness], workload: { $0.plantNumbers() }),
             patched(
-                "numbers-expire", "numbers expire by the node's clock", killedBy: [.fencingOrder, .outOfOrderWrite],
+                "numbers-expire", summary: "numbers expire by the node's clock",
+                killedBy: [.fencingOrder, .outOfOrderWrite],
                 workload: { $0.fence(settingNodeClocks: true) }),
             patched(
-                "forgets-without-low-water-mark", "old numbers are deleted without a low-water mark",
+                "forgets-without-low-water-mark", summary: "old numbers are deleted without a low-water mark",
                 killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.fence(forgettingNumbers: true) }),
             resource,
         ]

@@ -7,45 +7,49 @@ extension Mutant {
         let twoHolders: [Oracle] = [.quorumMargin, .overlap]
         return [
             patched(
-                "quarantine-off", "a node that may have lost locks grants at once", killedBy: twoHolders,
+                "quarantine-off", summary: "a node that may have lost locks grants at once", killedBy: twoHolders,
                 workload: { $0.repeatFault(.nodeKill) }),
             patched(
-                "quarantine-too-short", "the quarantine lasts for half of its time", killedBy: twoHolders,
+                "quarantine-too-short", summary: "the quarantine lasts for half of its time", killedBy: twoHolders,
                 workload: { $0.exposeHolder() }),
             patched(
-                "recovering-node-counts", "the grant of a recovering node counts although another node refuses",
+                "recovering-node-counts",
+                summary: "the grant of a recovering node counts although another node refuses",
                 killedBy: [.overlap], workload: { $0.leaveOneKey() }),
             patched(
-                "attempt-outlasts-quarantine", "an attempt may take as long as its validity", killedBy: [.quarantine],
+                "attempt-outlasts-quarantine", summary: "an attempt may take as long as its validity",
+                killedBy: [.quarantine],
                 workload: { $0.delayGrant() }),
             patched(
-                "first-use-believed", "a new client takes a server without a record for a new one",
+                "first-use-believed", summary: "a new client takes a server without a record for a new one",
                 killedBy: twoHolders,
                 workload: { $0.cutHolderOff(after: .nodeKill, newRival: true) }),
             patched(
-                "any-probe-confirms", "a primary counts as confirmed although its replica has left",
+                "any-probe-confirms", summary: "a primary counts as confirmed although its replica has left",
                 killedBy: twoHolders,
                 workload: { $0.repeatFault(.nodeDeposed) }),
             patched(
-                "record-not-shared", "each process begins a quarantine of its own", killedBy: [.recovery, .liveness],
+                "record-not-shared", summary: "each process begins a quarantine of its own",
+                killedBy: [.recovery, .liveness],
                 workload: { $0.failOverUnderFleet() }),
             patched(
-                "lost-record-ignored", "a record that is gone begins no quarantine", killedBy: [.quarantine],
+                "lost-record-ignored", summary: "a record that is gone begins no quarantine", killedBy: [.quarantine],
                 workload: { $0.flushBetweenLocks() }),
             patched(
-                "without-confirmation", "an open connection counts for ever", killedBy: twoHolders,
+                "without-confirmation", summary: "an open connection counts for ever", killedBy: twoHolders,
                 workload: { $0.repeatFault(.nodeDeposed) }),
             patched(
-                "renewals-quarantined", "renewals do not count in a quarantine", killedBy: [.retention],
+                "renewals-quarantined", summary: "renewals do not count in a quarantine", killedBy: [.retention],
                 workload: { $0.repeatFault(.nodeKill) }),
             patched(
-                "without-reclaim", "a holder does not set a lost key again", killedBy: [.retention],
+                "without-reclaim", summary: "a holder does not set a lost key again", killedBy: [.retention],
                 workload: { $0.repeatFault(.nodeKill) }),
             patched(
-                "reclaim-anywhere", "a holder reclaims on a node that never had its key", killedBy: twoHolders,
+                "reclaim-anywhere", summary: "a holder reclaims on a node that never had its key", killedBy: twoHolders,
                 workload: { $0.restartTheNodeOfARival() }),
             patched(
-                "reclaim-without-loss", "a holder reclaims a key that an operator has deleted", killedBy: [.repair],
+                "reclaim-without-loss", summary: "a holder reclaims a key that an operator has deleted",
+                killedBy: [.repair],
                 workload: { $0.breakLock(inQuarantine: false) }),
         ]
     }
@@ -93,7 +97,7 @@ extension Schedule {
         fault(.nodeFlush, at: 1_000, nodes: [0])
         for time in [100.0, 2_100, 4_100] {
             acquire(0, at: time)
-            then(.release, 0, at: time + 100)
+            then(.release, worker: 0, at: time + 100)
         }
     }
 
@@ -130,7 +134,7 @@ extension Schedule {
         fault(.nodeFailover, at: 1_000, nodes: [0], amount: 100)
         for time in stride(from: 1_100.0, to: 15_000, by: 500) {
             acquire(1, at: time)
-            then(.release, 1, at: time + 100)
+            then(.release, worker: 1, at: time + 100)
         }
     }
 
@@ -150,7 +154,7 @@ extension Schedule {
         // If the rival saw the restart, it would take the node's grant back.
         fault(.partition, at: 3_050, nodes: [2], clients: [1], for: 20_000)
         fault(.nodeKill, at: 3_100, nodes: [2], for: 100)
-        then(.extend, 0, at: 4_000)
+        then(.extend, worker: 0, at: 4_000)
     }
 
     /// An operator takes the lock away after its holder has renewed it, or reclaimed it.

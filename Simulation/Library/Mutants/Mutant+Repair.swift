@@ -4,32 +4,34 @@ extension Mutant {
     static var repairMutants: [Mutant] {
         [
             patched(
-                "repair-wins-extension", "a repair counts as a vote for the current extension",
+                "repair-wins-extension", summary: "a repair counts as a vote for the current extension",
                 killedBy: [.quorumMargin, .overlap], workload: { $0.silenceNodes() }),
             patched(
-                "repair-after-loss", "nodes are repaired for a lost lease", killedBy: [.repair],
+                "repair-after-loss", summary: "nodes are repaired for a lost lease", killedBy: [.repair],
                 workload: {
                     $0.silenceNodes()
                     // A holder that wakes up finds at the same time that the lease is over and that the repair is due.
                     $0.pauseHolders()
                 }),
             patched(
-                "repair-while-failing", "nodes are repaired although the last extension failed", killedBy: [.repair],
+                "repair-while-failing", summary: "nodes are repaired although the last extension failed",
+                killedBy: [.repair],
                 workload: { $0.silenceNodes() }),
             patched(
-                "repair-with-whole-ttl", "a repaired key gets the whole ttl instead of the remaining time",
+                "repair-with-whole-ttl", summary: "a repaired key gets the whole ttl instead of the remaining time",
                 killedBy: [.repair]),
             patched(
-                "repaired-not-released", "nodes that got the key by a repair get no release",
+                "repaired-not-released", summary: "nodes that got the key by a repair get no release",
                 killedBy: [.orphanKey]),
             patched(
-                "stale-deadline", "the engine stays due for a risk that it has reported", killedBy: [.progress],
+                "stale-deadline", summary: "the engine stays due for a risk that it has reported",
+                killedBy: [.progress],
                 workload: { $0.cutHoldersOff() }),
             patched(
-                "retry-in-the-past", "the next attempt is due before the failed one", killedBy: [.progress],
+                "retry-in-the-past", summary: "the next attempt is due before the failed one", killedBy: [.progress],
                 workload: { $0.restartAllDuringJobs() }),
             patched(
-                "repair-replaces", "a repair overwrites another client's key", killedBy: [.ownership]),
+                "repair-replaces", summary: "a repair overwrites another client's key", killedBy: [.ownership]),
         ]
     }
 

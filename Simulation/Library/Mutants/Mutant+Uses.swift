@@ -6,21 +6,22 @@ extension Mutant {
     static var useMutants: [Mutant] {
         [
             patched(
-                "minimum-hold-ignored", "a release deletes the keys though the minimum hold is not over",
+                "minimum-hold-ignored", summary: "a release deletes the keys though the minimum hold is not over",
                 killedBy: [.minimumHold], workload: { $0.use(as: .kept) }),
             patched(
-                "minimum-hold-without-work", "a holder that is stopped with its grant leaves the minimum hold",
+                "minimum-hold-without-work", summary: "a holder that is stopped with its grant leaves the minimum hold",
                 killedBy: [.work],
                 workload: { $0.use(as: .kept) }),
             patched(
-                "job-record-without-quorum", "a job goes on although no quorum has read or stored its record",
+                "job-record-without-quorum", summary: "a job goes on although no quorum has read or stored its record",
                 killedBy: [.once],
                 workload: { $0.restartAllDuringJobs() }),
             patched(
-                "attempts-are-not-counted", "a run that fails is tried again without a limit", killedBy: [.once],
+                "attempts-are-not-counted", summary: "a run that fails is tried again without a limit",
+                killedBy: [.once],
                 workload: { $0.use(as: .kept) }),
             patched(
-                "late-write-replaces", "a node takes the record of a holder that was paused beyond its lease",
+                "late-write-replaces", summary: "a node takes the record of a holder that was paused beyond its lease",
                 killedBy: [.once],
                 workload: {
                     $0.use(as: .kept)
@@ -28,7 +29,7 @@ extension Mutant {
                 }),
             patched(
                 "queued-task-has-no-order",
-                "a task that waits in the holder's process is ordered behind all other waiters",
+                summary: "a task that waits in the holder's process is ordered behind all other waiters",
                 killedBy: [.overtaking],
                 workload: {
                     $0.waitInQueue(for: .plain)
@@ -37,7 +38,7 @@ extension Mutant {
                     $0.options.think = SimulationOptions.milliseconds(8_000)
                 }),
             patched(
-                "reservation-never-ends", "a request for several names keeps the free ones reserved for ever",
+                "reservation-never-ends", summary: "a request for several names keeps the free ones reserved for ever",
                 killedBy: [.idle],
                 workload: {
                     $0.waitInQueue(for: .several)
@@ -47,54 +48,58 @@ extension Mutant {
                     $0.options.fallbackDelay = SimulationOptions.milliseconds(1_000)
                 }),
             patched(
-                "readers-ignore-writers", "a node lets a reader in beside a writer", killedBy: [.overlap],
+                "readers-ignore-writers", summary: "a node lets a reader in beside a writer", killedBy: [.overlap],
                 workload: { $0.use(as: .shared) }),
             patched(
-                "writers-ignore-readers", "a node lets a writer in beside readers", killedBy: [.overlap],
+                "writers-ignore-readers", summary: "a node lets a writer in beside readers", killedBy: [.overlap],
                 workload: { $0.use(as: .shared) }),
             patched(
-                "waiting-writers-are-passed", "a node lets new readers in while a writer waits", killedBy: [.passing],
+                "waiting-writers-are-passed", summary: "a node lets new readers in while a writer waits",
+                killedBy: [.passing],
                 workload: { $0.readAllTheTime() }),
             patched(
-                "order-of-latest-attempt", "a request is ordered by its latest attempt, not by its arrival",
+                "order-of-latest-attempt", summary: "a request is ordered by its latest attempt, not by its arrival",
                 killedBy: [.overtaking],
                 workload: { $0.waitInQueue(for: .plain) }),
             patched(
-                "entry-outlives-request", "a request that is cancelled keeps its entries in the queues",
+                "entry-outlives-request", summary: "a request that is cancelled keeps its entries in the queues",
                 killedBy: [.idle],
                 workload: {
                     $0.waitInQueue(for: .plain)
                     $0.options.cancelled = 500
                 }),
             patched(
-                "no-queue", "a node keeps no wait queue", killedBy: [.overtaking],
+                "no-queue", summary: "a node keeps no wait queue", killedBy: [.overtaking],
                 workload: { $0.waitInQueue(for: .plain) }),
             patched(
                 "nothing-is-reserved",
-                "a node leaves a free name to new clients, although a request for several is first",
+                summary: "a node leaves a free name to new clients, although a request for several is first",
                 killedBy: [.overtaking], workload: { $0.waitInQueue(for: .several) }),
             patched(
-                "next-reader-is-not-notified", "a node that lets a reader in does not notify the reader behind it",
+                "next-reader-is-not-notified",
+                summary: "a node that lets a reader in does not notify the reader behind it",
                 killedBy: [.idle], workload: { $0.waitInQueue(for: .shared) }),
             patched(
-                "permits-are-counted", "a node counts the holders of permits, and a quorum of any nodes will do",
+                "permits-are-counted",
+                summary: "a node counts the holders of permits, and a quorum of any nodes will do",
                 killedBy: [.permits], workload: { $0.use(as: .permits) }),
             patched(
-                "permits-are-random-keys", "each permit is a key of its own, which is always free",
+                "permits-are-random-keys", summary: "each permit is a key of its own, which is always free",
                 killedBy: [.permits],
                 workload: { $0.use(as: .permits) }),
             patched(
-                "holders-share-one-expiry", "an extension keeps the entries of dead holders alive",
+                "holders-share-one-expiry", summary: "an extension keeps the entries of dead holders alive",
                 killedBy: [.liveness, .livelock], workload: { $0.abandonPermits() }),
             patched(
-                "first-name-is-checked", "a node that is asked for several names looks only whether the first is free",
+                "first-name-is-checked",
+                summary: "a node that is asked for several names looks only whether the first is free",
                 killedBy: [.overlap], workload: { $0.lockTogether() }),
             patched(
-                "first-name-is-set", "a node that grants several names sets only the first",
+                "first-name-is-set", summary: "a node that grants several names sets only the first",
                 killedBy: [.overlap, .allOrNone],
                 workload: { $0.lockTogether() }),
             patched(
-                "first-name-is-extended", "an extension of several names raises only the expiry of the first",
+                "first-name-is-extended", summary: "an extension of several names raises only the expiry of the first",
                 killedBy: [.overlap],
                 workload: {
                     $0.lockTogether()
@@ -102,14 +107,15 @@ extension Mutant {
                     $0.options.hold = $0.options.ttl * 3
                 }),
             patched(
-                "first-name-is-numbered", "a node compares and keeps the fencing counter of the first name only",
+                "first-name-is-numbered",
+                summary: "a node compares and keeps the fencing counter of the first name only",
                 killedBy: [.fencingOrder],
                 workload: {
                     $0.fence()
                     $0.lockTogether()
                 }),
             patched(
-                "free-names-are-kept", "a node that refuses several names sets those that are free",
+                "free-names-are-kept", summary: "a node that refuses several names sets those that are free",
                 killedBy: [.allOrNone], workload: { $0.lockTogether() }),
         ]
     }

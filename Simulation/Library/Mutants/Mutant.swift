@@ -32,7 +32,7 @@ package struct Mutant: Sendable {
     /// Adapts the runs of the workload, which start from the tolerated profile.
     package var workload: @Sendable (inout Schedule) -> Void = { _ in }
 
-    init(_ name: String, _ summary: String, killedBy oracles: [Oracle]) {
+    init(_ name: String, summary: String, killedBy oracles: [Oracle]) {
         self.name = name
         self.summary = summary
         self.oracles = oracles

@@ -13,7 +13,7 @@ extension Schedule {
 
     /// Lets holders extend, and reach only one node for one and a half TTLs.
     mutating func cutHoldersOff() {
-        var random = Randomness(seed: seed, .test)
+        var random = Randomness(seed: seed, purpose: .test)
         options.nodes = max(options.nodes, 3)
         options.autoRenewing = 1_000
         options.hold = options.ttl * 3 / 1_000 * 1_000
@@ -52,7 +52,7 @@ extension Schedule {
 
     /// Pauses holders for about as long as their lease, again and again.
     mutating func pauseHolders(_ kind: Fault.Kind = .clientPause) {
-        var random = Randomness(seed: seed, .test)
+        var random = Randomness(seed: seed, purpose: .test)
         options.autoRenewing = 1_000
         options.hold = options.ttl * 3
         for client in 0..<options.clients {
@@ -69,7 +69,7 @@ extension Schedule {
 
     /// Lets holders extend by hand, and pauses and resumes nodes all the time.
     mutating func silenceNodes() {
-        var random = Randomness(seed: seed, .test)
+        var random = Randomness(seed: seed, purpose: .test)
         options.autoRenewing = 0
         options.hold = options.ttl * 3
         options.cancelled = 0
@@ -92,7 +92,7 @@ extension Schedule {
 
     /// Sets wall clocks of clients to and fro.
     mutating func setClientClocks() {
-        var random = Randomness(seed: seed, .test)
+        var random = Randomness(seed: seed, purpose: .test)
         options.autoRenewing = 0
         options.hold = options.ttl * 3
         for client in 0..<options.clients {
@@ -153,7 +153,7 @@ extension Schedule {
 
     /// Sets the clocks of a majority at once, so that long leases are lost. There are no other faults.
     mutating func jumpMajorities() {
-        var random = Randomness(seed: seed, .test)
+        var random = Randomness(seed: seed, purpose: .test)
         options.watchesClocks = true
         options.ttl = max(options.ttl, SimulationOptions.milliseconds(4_000))
         options.hold = options.ttl * 3
@@ -199,7 +199,7 @@ extension Schedule {
 
     /// Sets a clock forward and back before a client reads it. Without this node there is no quorum.
     mutating func strobeBetweenLooks() {
-        var random = Randomness(seed: seed, .test)
+        var random = Randomness(seed: seed, purpose: .test)
         options.watchesClocks = true
         options.nodes = max(options.nodes, 3)
         options.views = []

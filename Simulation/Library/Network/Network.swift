@@ -6,7 +6,7 @@ import RedlockCore
 /// The network decides when messages arrive. ``Cluster`` and ``Clients`` take them from the connection, and decide what
 /// they do with them.
 struct Network: Sendable {
-    /// One for each client and node: see ``link(_:_:)``.
+    /// One for each client and node: see ``link(_:node:)``.
     var links: [Link] = []
     /// The random numbers of each link.
     var random: [Randomness] = []
@@ -23,19 +23,19 @@ struct Network: Sendable {
         for client in 0..<options.clients {
             for node in 0..<options.nodes {
                 let number = client * options.nodes + node
-                var cables = Randomness(seed: seed, .network, 10_000 + number)
+                var cables = Randomness(seed: seed, purpose: .network, index: 10_000 + number)
                 let isNear = (node < (options.nodes + client % 2) / 2) == (client % 2 == 0)
                 let spread = options.delay + cables.below(options.delay + 1)
                 links.append(Link(delay: options.twoSites ? options.delay * (isNear ? 1 : 3) : spread))
-                random.append(Randomness(seed: seed, .network, number))
+                random.append(Randomness(seed: seed, purpose: .network, index: number))
             }
         }
     }
 
     /// The number of the link between a client and a node.
-    func link(_ client: Int, _ node: Int) -> Int { client * nodes + node }
+    func link(_ client: Int, node: Int) -> Int { client * nodes + node }
 
-    func link(of index: Int) -> Int { link(connections[index].client, connections[index].node) }
+    func link(of index: Int) -> Int { link(connections[index].client, node: connections[index].node) }
 
     /// Whether an arrival is for the present use of its connection's place in the table.
     @inline(__always)
@@ -64,35 +64,37 @@ extension Network {
 
     /// Sends a message from the client after a delay.
     mutating func send(
-        _ message: Connection.ToNode, over index: Int, after delay: Int64 = 0, _ timeline: inout Timeline
+        _ message: Connection.ToNode, over index: Int, after delay: Int64 = 0, timeline: inout Timeline
     ) {
         connections[index].toNode.append(message, arrival: timeline.now + delay + transit(link(of: index)))
-        scheduleToNode(index, &timeline)
+        scheduleToNode(index, timeline: &timeline)
     }
 
     /// Sends a message from the node after a delay.
     mutating func send(
-        _ message: Connection.ToClient, over index: Int, after delay: Int64 = 0, _ timeline: inout Timeline
+        _ message: Connection.ToClient, over index: Int, after delay: Int64 = 0, timeline: inout Timeline
     ) {
         connections[index].toClient.append(message, arrival: timeline.now + delay + transit(link(of: index)))
-        scheduleToClient(index, &timeline)
+        scheduleToClient(index, timeline: &timeline)
     }
 
     /// Schedules an event at the arrival of the oldest message to the node, but not before `time`.
-    mutating func scheduleToNode(_ index: Int, notBefore time: Int64 = 0, _ timeline: inout Timeline) {
+    mutating func scheduleToNode(_ index: Int, notBefore time: Int64 = 0, timeline: inout Timeline) {
         guard !connections[index].toNode.isScheduled, let arrival = connections[index].toNode.nextArrival else {
             return
         }
         connections[index].toNode.isScheduled = true
-        timeline.add(.toNode, index, connections[index].generation, at: max(arrival, time, timeline.now))
+        timeline.add(
+            .toNode, subject: index, number: connections[index].generation, at: max(arrival, time, timeline.now))
     }
 
-    mutating func scheduleToClient(_ index: Int, notBefore time: Int64 = 0, _ timeline: inout Timeline) {
+    mutating func scheduleToClient(_ index: Int, notBefore time: Int64 = 0, timeline: inout Timeline) {
         guard !connections[index].toClient.isScheduled, let arrival = connections[index].toClient.nextArrival else {
             return
         }
         connections[index].toClient.isScheduled = true
-        timeline.add(.toClient, index, connections[index].generation, at: max(arrival, time, timeline.now))
+        timeline.add(
+            .toClient, subject: index, number: connections[index].generation, at: max(arrival, time, timeline.now))
     }
 }
 
@@ -101,8 +103,8 @@ extension Network {
 extension Network {
     /// Makes a connection from the client to a node, and sends the handshake over it.
     mutating func dial(
-        _ client: Int, _ node: Int, nodeOfClient: Int, _ id: ConnectionID, for role: Connection.Role,
-        _ timeline: inout Timeline
+        _ client: Int, node: Int, nodeOfClient: Int, id: ConnectionID, for role: Connection.Role,
+        timeline: inout Timeline
     ) {
         let index: Int
         if let free = freeConnections.popLast() {
@@ -119,8 +121,8 @@ extension Network {
         connections[index].id = id
         connections[index].serial = connectionCount
         connections[index].role = role
-        links[link(client, node)][role] = index
-        send(.hello, over: index, &timeline)
+        links[link(client, node: node)][role] = index
+        send(.hello, over: index, timeline: &timeline)
     }
 
     /// Frees a connection that is gone at both ends.
@@ -131,27 +133,27 @@ extension Network {
         freeConnections.append(index)
     }
     /// Closes the client's end. Its sent messages are still delivered, and answers are dropped.
-    mutating func closeByClient(_ index: Int, _ timeline: inout Timeline) {
+    mutating func closeByClient(_ index: Int, timeline: inout Timeline) {
         connections[index].isClosedByClient = true
-        if connections[index].isClosedByNode { free(index) } else { send(.close, over: index, &timeline) }
+        if connections[index].isClosedByNode { free(index) } else { send(.close, over: index, timeline: &timeline) }
     }
 
     /// Closes the node's end. Its kernel reports this to the client.
-    mutating func closeByNode(_ index: Int, _ reason: String, _ timeline: inout Timeline) {
+    mutating func closeByNode(_ index: Int, reason: String, timeline: inout Timeline) {
         connections[index].isClosedByNode = true
         connections[index].toNode.messages.removeAll()
         if connections[index].isClosedByClient { return free(index) }
-        send(.closed(reason), over: index, &timeline)
+        send(.closed(reason), over: index, timeline: &timeline)
     }
 
     /// Closes all accepted connections after the death of the node's process, as its kernel does.
-    mutating func closeAll(of node: Int, incarnation: UInt32? = nil, _ timeline: inout Timeline) {
+    mutating func closeAll(of node: Int, incarnation: UInt32? = nil, timeline: inout Timeline) {
         for index in connections.indices
         where connections[index].isInUse && connections[index].node == node && !connections[index].isClosedByNode
             && connections[index].incarnation != nil
             && connections[index].incarnation == incarnation ?? connections[index].incarnation
         {
-            closeByNode(index, "the node closed the connection", &timeline)
+            closeByNode(index, reason: "the node closed the connection", timeline: &timeline)
         }
     }
 
@@ -169,48 +171,48 @@ extension Network {
 
 extension Network {
     /// Blocks one direction of a link, or both.
-    mutating func block(_ link: Int, _ direction: Fault.Direction) {
+    mutating func block(_ link: Int, direction: Fault.Direction) {
         if direction != .toClient { links[link].blocksToNode += 1 }
         if direction != .toNode { links[link].blocksToClient += 1 }
     }
 
     /// Ends a block. If no other is in force, TCP sends again at its next try.
-    mutating func unblock(_ link: Int, _ direction: Fault.Direction, _ timeline: inout Timeline) {
+    mutating func unblock(_ link: Int, direction: Fault.Direction, timeline: inout Timeline) {
         if direction != .toClient { links[link].blocksToNode -= 1 }
         if direction != .toNode { links[link].blocksToClient -= 1 }
         let toNode = direction != .toClient && links[link].blocksToNode == 0
         let toClient = direction != .toNode && links[link].blocksToClient == 0
         for index in connections.indices where connections[index].isInUse && self.link(of: index) == link {
-            if toNode { retryToNode(index, &timeline) }
+            if toNode { retryToNode(index, timeline: &timeline) }
             if toClient, connections[index].toClient.blockedSince >= 0 {
                 let next = Retransmission.next(
                     after: connections[index].toClient.blockedSince, notBefore: timeline.now)
-                scheduleToClient(index, notBefore: next, &timeline)
+                scheduleToClient(index, notBefore: next, timeline: &timeline)
             }
         }
     }
 
-    private mutating func retryToNode(_ index: Int, _ timeline: inout Timeline) {
+    private mutating func retryToNode(_ index: Int, timeline: inout Timeline) {
         guard connections[index].toNode.blockedSince >= 0 else { return }
         let next = Retransmission.next(after: connections[index].toNode.blockedSince, notBefore: timeline.now)
-        scheduleToNode(index, notBefore: next, &timeline)
+        scheduleToNode(index, notBefore: next, timeline: &timeline)
     }
 
     /// Delivers waiting messages to a node that runs again or has power again.
-    mutating func deliverWaiting(toNode node: Int, _ timeline: inout Timeline) {
+    mutating func deliverWaiting(toNode node: Int, timeline: inout Timeline) {
         for index in connections.indices where connections[index].isInUse && connections[index].node == node {
             if connections[index].toNode.blockedSince < 0 {
-                scheduleToNode(index, &timeline)
+                scheduleToNode(index, timeline: &timeline)
             } else if links[link(of: index)].blocksToNode == 0 {
-                retryToNode(index, &timeline)
+                retryToNode(index, timeline: &timeline)
             }
         }
     }
 
     /// Delivers waiting messages to a client that runs again.
-    mutating func deliverWaiting(toClient client: Int, _ timeline: inout Timeline) {
+    mutating func deliverWaiting(toClient client: Int, timeline: inout Timeline) {
         for index in connections.indices where connections[index].isInUse && connections[index].client == client {
-            if connections[index].toClient.blockedSince < 0 { scheduleToClient(index, &timeline) }
+            if connections[index].toClient.blockedSince < 0 { scheduleToClient(index, timeline: &timeline) }
         }
     }
 }

@@ -49,7 +49,7 @@ package enum Format {
         let thousandths = abs(number) % unit * 1_000 / unit
         var text = (number < 0 ? "-" : "") + String(whole)
         if thousandths > 0 {
-            var digits = padded(thousandths, 3)
+            var digits = padded(thousandths, toDigits: 3)
             while digits.last == "0" { digits.removeLast() }
             text += "." + digits
         }
@@ -71,7 +71,7 @@ package enum Format {
         "\(grouped(number)) \(number == 1 ? one : several ?? one + "s")"
     }
 
-    package static func padded(_ number: Int64, _ digits: Int) -> String {
+    package static func padded(_ number: Int64, toDigits digits: Int) -> String {
         let text = String(number)
         return String(repeating: "0", count: max(0, digits - text.utf8.count)) + text
     }

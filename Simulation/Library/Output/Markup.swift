@@ -5,7 +5,7 @@ package enum Markup {
         text.replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing(">", with: "&gt;")
     }
 
-    static func elements(_ tag: String, _ texts: [String]) -> String {
+    static func elements(_ tag: String, texts: [String]) -> String {
         texts.map { "<\(tag)>\(escaped($0))</\(tag)>" }.joined()
     }
 

@@ -39,8 +39,8 @@ extension RunReport {
         return Markup.page(
             title: headline,
             body: """
-                <table>\(table.map { "<tr>\(Markup.elements("td", $0))</tr>" }.joined())</table>
-                \(Markup.elements("p", incidents + [verdict]))
+                <table>\(table.map { "<tr>\(Markup.elements("td", texts: $0))</tr>" }.joined())</table>
+                \(Markup.elements("p", texts: incidents + [verdict]))
                 <h2>Timeline</h2>
                 <p class="help">A client's bar is its lease, and a node's bar is the key of the client with the same colour.
                 Point at anything for details, and drag to zoom. \(note)</p>
@@ -49,7 +49,7 @@ extension RunReport {
                 <div id="timeline" role="img" aria-label="the timeline; the list below has the same events"></div>
                 <details><summary>The events in view, as a list</summary><table id="events"></table></details>
                 <h2>The run</h2>
-                \(Markup.elements("p", Explanation.setup(of: schedule)))
+                \(Markup.elements("p", texts: Explanation.setup(of: schedule)))
                 <pre>\(Markup.escaped(command))</pre>
                 <style>\(TimelineScript.style)</style>
                 <script type="application/json" id="data">\(data.text.replacing("<", with: "\\u003c"))</script>

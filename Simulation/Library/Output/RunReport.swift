@@ -9,7 +9,7 @@ package struct RunReport: Sendable {
     /// The command line that repeats the run.
     let command: String
 
-    package init(_ schedule: Schedule, _ outcome: Outcome, _ trace: [TraceRecord], command: String) {
+    package init(_ schedule: Schedule, outcome: Outcome, trace: [TraceRecord], command: String) {
         self.schedule = schedule
         self.outcome = outcome
         self.trace = trace

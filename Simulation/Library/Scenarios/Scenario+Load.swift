@@ -8,33 +8,38 @@ extension Scenario {
         let reason = "a real server has no rate of service that can be set"
         return [
             Scenario(
-                "burst", "more locks are asked for at once than the nodes answer in a node timeout; all are granted",
+                "burst",
+                summary: "more locks are asked for at once than the nodes answer in a node timeout; all are granted",
                 grants: Schedule.crowd, losses: 0, simulatedOnly: reason
             ) { $0.askAtOnce() },
             Scenario(
-                "many-leases", "leases that were acquired together are kept by nodes that cannot extend them together",
+                "many-leases",
+                summary: "leases that were acquired together are kept by nodes that cannot extend them together",
                 grants: Schedule.crowd, losses: 0, simulatedOnly: reason
             ) { $0.holdMany() },
             Scenario(
-                "extension-in-burst", "an extension is due while many acquires wait for the nodes; it goes first",
+                "extension-in-burst",
+                summary: "an extension is due while many acquires wait for the nodes; it goes first",
                 grants: Schedule.crowd, losses: 0, simulatedOnly: reason
             ) { $0.extendInBurst() },
             Scenario(
                 "acquires-beside-leases",
-                "the nodes cannot extend all leases at every third of the TTL; new requests are granted, and no lease is lost",
+                summary:
+                    "the nodes cannot extend all leases at every third of the TTL; new requests are granted, and no lease is lost",
                 grants: Schedule.crowd, losses: 0, seconds: 12, simulatedOnly: reason
             ) { $0.askBesideLeases() },
             Scenario(
-                "urgent-extensions", "the nodes have no time for acquires beside the extensions; the acquires wait",
+                "urgent-extensions",
+                summary: "the nodes have no time for acquires beside the extensions; the acquires wait",
                 grants: Schedule.crowd, losses: 0, simulatedOnly: reason
             ) { $0.askBesideUrgentLeases() },
             Scenario(
                 "slow-turns",
-                "a client writes each command later than a node timeout after its decision; all are granted",
+                summary: "a client writes each command later than a node timeout after its decision; all are granted",
                 grants: Schedule.crowd, losses: 0, simulatedOnly: "a real client has no delay that can be set"
             ) { $0.writeLate() },
             Scenario(
-                "starved-client", "a client with many leases runs for a tenth of the time; no lease is lost",
+                "starved-client", summary: "a client with many leases runs for a tenth of the time; no lease is lost",
                 grants: Schedule.crowd, losses: 0, seconds: 12, simulatedOnly: reason
             ) { $0.starve() },
         ]
@@ -44,27 +49,28 @@ extension Scenario {
 extension Mutant {
     static var loadMutants: [Mutant] {
         var fromDecision = Mutant(
-            "timeout-from-decision", "a node timeout counts from the decision, and not from the write",
+            "timeout-from-decision", summary: "a node timeout counts from the decision, and not from the write",
             killedBy: [.load])
         fromDecision.ignoresLateWrites = true
         fromDecision.workload = { $0.become("slow-turns") }
         return [
             fromDecision,
             patched(
-                "no-in-flight-limit", "every command is sent at once, however many wait for the nodes",
+                "no-in-flight-limit", summary: "every command is sent at once, however many wait for the nodes",
                 killedBy: [.load],
                 workload: { $0.become("burst") }),
             patched(
-                "no-spreading", "leases that were acquired together extend together", killedBy: [.load],
+                "no-spreading", summary: "leases that were acquired together extend together", killedBy: [.load],
                 workload: { $0.become("many-leases") }),
             patched(
-                "acquires-first", "extensions wait behind acquires", killedBy: [.load],
+                "acquires-first", summary: "extensions wait behind acquires", killedBy: [.load],
                 workload: { $0.become("extension-in-burst") }),
             patched(
-                "extensions-first", "acquires wait behind all extensions, also those that have time", killedBy: [.load],
+                "extensions-first", summary: "acquires wait behind all extensions, also those that have time",
+                killedBy: [.load],
                 workload: { $0.become("acquires-beside-leases") }),
             patched(
-                "extensions-never-urgent", "extensions take turns with acquires until their leases are lost",
+                "extensions-never-urgent", summary: "extensions take turns with acquires until their leases are lost",
                 killedBy: [.load], workload: { $0.become("urgent-extensions") }),
         ]
     }

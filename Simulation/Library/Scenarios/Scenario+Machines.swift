@@ -6,19 +6,21 @@ extension Scenario {
         return [
             Scenario(
                 "out-of-memory",
-                "three nodes refuse writes; a held lease is extended and released, a new one is not granted",
+                summary: "three nodes refuse writes; a held lease is extended and released, a new one is not granted",
                 grants: 2, marks: [.outOfMemory, .extended, .unavailable]
             ) {
                 $0.acquire(0, at: 100)
                 $0.fault(.nodeMemory, at: 500, nodes: [0, 1, 2], for: 3_000, amount: 1_000, text: "noeviction")
-                $0.then(.extend, 0, at: 1_000)
-                $0.then(.release, 0, at: 1_500)
+                $0.then(.extend, worker: 0, at: 1_000)
+                $0.then(.release, worker: 0, at: 1_500)
                 $0.acquire(1, at: 2_000)
                 $0.acquire(1, at: 4_000)
             },
             Scenario(
                 "eviction-of-locks",
-                "a node of a bare majority runs out of memory for a short time, and evicts keys with an expiry", lost,
+                summary:
+                    "a node of a bare majority runs out of memory for a short time, and evicts keys with an expiry",
+                expected: lost,
                 grants: 2, marks: [.evicted]
             ) {
                 $0.holdBareMajority()
@@ -27,23 +29,24 @@ extension Scenario {
             },
             Scenario(
                 "eviction-of-numbers",
-                "all nodes evict keys, also fencing counters; the next holder's wall clock is behind",
-                .inconclusive([.fencingOrder], .numbers), grants: 2, marks: [.evicted]
+                summary: "all nodes evict keys, also fencing counters; the next holder's wall clock is behind",
+                expected: .inconclusive([.fencingOrder], .numbers), grants: 2, marks: [.evicted]
             ) {
                 $0.options.fencedClients = 2
                 $0.acquire(0, at: 100)
-                $0.then(.release, 0, at: 500)
+                $0.then(.release, worker: 0, at: 500)
                 $0.fault(.clientClockJump, at: 550, clients: [1], amount: -60_000)
                 $0.fault(
                     .nodeMemory, at: 600, nodes: [0, 1, 2, 3, 4], for: 1_500, amount: 1_000, text: "allkeys-lru")
                 $0.acquire(1, at: 2_500)
             },
             Scenario(
-                "eviction-keeps-numbers", "the same with a policy that evicts only keys with an expiry", grants: 2
+                "eviction-keeps-numbers", summary: "the same with a policy that evicts only keys with an expiry",
+                grants: 2
             ) {
                 $0.options.fencedClients = 2
                 $0.acquire(0, at: 100)
-                $0.then(.release, 0, at: 500)
+                $0.then(.release, worker: 0, at: 500)
                 $0.fault(.clientClockJump, at: 550, clients: [1], amount: -60_000)
                 $0.fault(
                     .nodeMemory, at: 600, nodes: [0, 1, 2, 3, 4], for: 1_500, amount: 1_000, text: "volatile-lru")
@@ -61,7 +64,7 @@ extension Scenario {
         ]
         return malformed.map { name, defect, words in
             Scenario(
-                name, "a node that lost its keys is quarantined: its INFO \(words)", grants: 1,
+                name, summary: "a node that lost its keys is quarantined: its INFO \(words)", grants: 1,
                 marks: [.changingRole, .changingRunID].contains(defect) ? [] : [.quarantined]
             ) {
                 $0.crashAmnesia()
@@ -76,31 +79,33 @@ extension Scenario {
         let stopped = Expectation.inconclusive(doubleGrant, .bootClocks)
         return [
             Scenario(
-                "machine-stopped", "a holder's machine is stopped beyond the TTL; its wall clock reveals this",
-                stopped, grants: 2, marks: [.inDoubt, .writeRefusedByCheck]
+                "machine-stopped", summary: "a holder's machine is stopped beyond the TTL; its wall clock reveals this",
+                expected: stopped, grants: 2, marks: [.inDoubt, .writeRefusedByCheck]
             ) { $0.stopHolder() },
             Scenario(
-                "machine-stopped-unnoticed", "the same, but the wall clock is ignored", .violated(.clockWatch)
+                "machine-stopped-unnoticed", summary: "the same, but the wall clock is ignored",
+                expected: .violated(.clockWatch)
             ) {
                 $0.mutant = "client-gain-ignored"
                 $0.stopHolder()
             },
             Scenario(
                 "machine-stopped-unwatched",
-                "the same without the clock watch: the late write reaches the resource",
-                .inconclusive([.staleWrite], .bootClocks), grants: 2
+                summary: "the same without the clock watch: the late write reaches the resource",
+                expected: .inconclusive([.staleWrite], .bootClocks), grants: 2
             ) {
                 $0.options.watchesClocks = false
                 $0.stopHolder()
             },
             Scenario(
                 "machine-stopped-wall-clock-late",
-                "the same, but the wall clock stays behind: the nodes' clocks reveal this a second later",
-                stopped, grants: 2, marks: [.lossByClockJump]
+                summary: "the same, but the wall clock stays behind: the nodes' clocks reveal this a second later",
+                expected: stopped, grants: 2, marks: [.lossByClockJump]
             ) { $0.stopHolder(wallIsRightAfter: 60_000) },
             Scenario(
                 "machine-stopped-shortly",
-                "a holder's machine is stopped for part of the TTL; its wall clock and the nodes' clocks reveal this",
+                summary:
+                    "a holder's machine is stopped for part of the TTL; its wall clock and the nodes' clocks reveal this",
                 grants: 1, marks: [.inDoubt, .lossByClockJump]
             ) {
                 $0.acquire(0, at: 100)
@@ -109,7 +114,7 @@ extension Scenario {
             },
             Scenario(
                 "machine-stopped-acquiring",
-                "a client's machine is stopped while the nodes answer; the grants come too late",
+                summary: "a client's machine is stopped while the nodes answer; the grants come too late",
                 grants: 1, marks: [.expiredWhileAcquiring]
             ) {
                 $0.acquire(0, at: 100)
@@ -117,8 +122,8 @@ extension Scenario {
                 $0.acquire(1, at: 200, wait: 5_000)
             },
             Scenario(
-                "machine-restored", "a node of a bare majority goes on from an old snapshot of its memory",
-                .inconclusive(doubleGrant, .memory), grants: 2
+                "machine-restored", summary: "a node of a bare majority goes on from an old snapshot of its memory",
+                expected: .inconclusive(doubleGrant, .memory), grants: 2
             ) {
                 $0.holdBareMajority()
                 $0.fault(.nodeRestore, at: 1_100, nodes: [0], amount: 1_000)
@@ -126,7 +131,8 @@ extension Scenario {
             },
             Scenario(
                 "log-being-written",
-                "the append-only file is switched on, and the node crashes before it is written; the other client waits",
+                summary:
+                    "the append-only file is switched on, and the node crashes before it is written; the other client waits",
                 grants: 1, marks: [.quarantined]
             ) {
                 $0.options.persistence = .none
@@ -142,7 +148,7 @@ extension Scenario {
     static var settings: [Scenario] {
         [
             Scenario(
-                "settings-differ", "two clients with different TTLs and node timeouts",
+                "settings-differ", summary: "two clients with different TTLs and node timeouts",
                 grants: 2
             ) {
                 $0.clients { $0.ttl = SimulationOptions.milliseconds(500) }
@@ -153,8 +159,9 @@ extension Scenario {
             },
             Scenario(
                 "settings-short-quarantine",
-                "the only node loses the key of a holder that is cut off, and the other client has a quarantine of 1 s",
-                .inconclusive([.overlap], .reclaim), grants: 2
+                summary:
+                    "the only node loses the key of a holder that is cut off, and the other client has a quarantine of 1 s",
+                expected: .inconclusive([.overlap], .reclaim), grants: 2
             ) {
                 $0.cutHolderOff(after: .nodeKill)
                 $0.clients { $0.quarantine = SimulationOptions.milliseconds(1_000) }
@@ -162,14 +169,14 @@ extension Scenario {
             },
             Scenario(
                 "maximum-hold",
-                "a renewed lease ends at its maximum hold, and the other client gets the lock",
+                summary: "a renewed lease ends at its maximum hold, and the other client gets the lock",
                 grants: 2, losses: 2, marks: [.extended, .lossByMaximumHold]
             ) {
                 $0.acquire(0, at: 100, autoRenew: true, maximumHold: 4_000)
                 $0.acquire(1, at: 200, wait: 7_000)
             },
             Scenario(
-                "maximum-attempts", "a waiting client gives up after two attempts", grants: 1,
+                "maximum-attempts", summary: "a waiting client gives up after two attempts", grants: 1,
                 marks: [.attemptsSpent]
             ) {
                 $0.acquire(0, at: 100, autoRenew: true)
@@ -177,14 +184,14 @@ extension Scenario {
             },
             Scenario(
                 "extension-by-other-ttls",
-                "a lease is extended by a shorter TTL, which changes nothing, and then by a longer one",
+                summary: "a lease is extended by a shorter TTL, which changes nothing, and then by a longer one",
                 grants: 2, marks: [.extended]
             ) {
                 $0.acquire(0, at: 100)
                 $0.script[0].ttl = SimulationOptions.milliseconds(1_000)
-                $0.then(.extend, 0, at: 300, ttl: 500)
-                $0.then(.write, 0, at: 850)
-                $0.then(.extend, 0, at: 900, ttl: 2_000)
+                $0.then(.extend, worker: 0, at: 300, ttl: 500)
+                $0.then(.write, worker: 0, at: 850)
+                $0.then(.extend, worker: 0, at: 900, ttl: 2_000)
                 $0.acquire(1, at: 1_000, wait: 5_000)
             },
         ]
@@ -198,7 +205,7 @@ extension Schedule {
         acquire(0, at: 100)
         fault(.clientStop, at: 300, clients: [0], for: 3_000, amount: delay)
         acquire(1, at: 400, wait: 5_000)
-        then(.write, 0, at: 4_450)
+        then(.write, worker: 0, at: 4_450)
     }
 
     /// Gives client 0 its own settings. All other clients have the run's.

@@ -4,19 +4,21 @@ extension Scenario {
     static var stores: [Scenario] {
         [
             Scenario(
-                "mixed-quorum", "three Redis and two PostgreSQL servers are one quorum, and one of each may fail",
+                "mixed-quorum",
+                summary: "three Redis and two PostgreSQL servers are one quorum, and one of each may fail",
                 grants: 2
             ) {
                 $0.options.stores = [.redis, .postgresql]
                 $0.fault(.nodeKill, at: 50, nodes: [0], for: 5_000)
                 $0.fault(.nodePause, at: 50, nodes: [1], for: 5_000)
                 $0.acquire(0, at: 200, wait: 1_000)
-                $0.then(.release, 0, at: 1_500)
+                $0.then(.release, worker: 0, at: 1_500)
                 $0.acquire(1, at: 400, wait: 4_000)
             },
             Scenario(
                 "row-wait",
-                "a client dies while its acquire waits for the disk of SQL servers, and gets the lock afterwards; it ends by its TTL",
+                summary:
+                    "a client dies while its acquire waits for the disk of SQL servers, and gets the lock afterwards; it ends by its TTL",
                 grants: 1, marks: [.setOnOldConnection], simulatedOnly: "a real disk cannot be slowed down"
             ) {
                 $0.options.stores = [.postgresql]
@@ -27,14 +29,16 @@ extension Scenario {
             },
             Scenario(
                 "database-restored",
-                "a database of a bare majority restarts on an old copy of its disk; the operator overwrites its record",
+                summary:
+                    "a database of a bare majority restarts on an old copy of its disk; the operator overwrites its record",
                 grants: 1, marks: [.quarantined], simulatedOnly: "live runs keep no copies of disks"
             ) {
                 $0.restoreDatabase(age: 5_000)
             },
             Scenario(
                 "database-promoted",
-                "a lagging replica that says nothing of its past takes the place of a database; the other client is new",
+                summary:
+                    "a lagging replica that says nothing of its past takes the place of a database; the other client is new",
                 grants: 1, marks: [.quarantined], simulatedOnly: "live runs have replicas of Redis only"
             ) {
                 $0.options.stores = [.postgresql]
@@ -44,7 +48,8 @@ extension Scenario {
                 $0.acquire(1, at: 1_500)
             },
             Scenario(
-                "etcd-overtime", "etcd keeps the keys of a client that died longer than their TTL; then they are free",
+                "etcd-overtime",
+                summary: "etcd keeps the keys of a client that died longer than their TTL; then they are free",
                 grants: 2, marks: [.clientCrashedHolding]
             ) {
                 $0.options.stores = [.etcd]

@@ -53,7 +53,7 @@ extension Scenario {
     /// Makes a scenario of five nodes, two clients with one worker each, a TTL of 2 s, and round trips of 1 to 3 ms.
     /// Nothing happens except the script.
     init(
-        _ name: String, _ summary: String, _ expected: Expectation = .held, grants: Int? = nil, losses: Int? = nil,
+        _ name: String, summary: String, expected: Expectation = .held, grants: Int? = nil, losses: Int? = nil,
         marks: [Mark] = [], seconds: Int64 = 8, simulatedOnly: String? = nil, _ make: (inout Schedule) -> Void
     ) {
         var schedule = Schedule(seed: 1)
@@ -90,7 +90,7 @@ extension Schedule {
         script.append(step)
     }
 
-    mutating func then(_ action: Step.Action, _ worker: Int, at time: Double, ttl: Int64 = 0, delay: Int64 = 0) {
+    mutating func then(_ action: Step.Action, worker: Int, at time: Double, ttl: Int64 = 0, delay: Int64 = 0) {
         var step = Step(action, at: Self.time(time), worker: worker)
         step.ttl = SimulationOptions.milliseconds(ttl)
         step.delay = SimulationOptions.milliseconds(delay)
@@ -117,7 +117,7 @@ extension Schedule {
         options.persistence = .none
         acquire(0, at: 100, autoRenew: true)
         for node in 0..<5 { fault(.nodeKill, at: Double(500 + 3_500 * node), nodes: [node], for: 2_600) }
-        then(.release, 0, at: 19_000)
+        then(.release, worker: 0, at: 19_000)
     }
 
     /// Lets client 0 hold the lock on nodes 0, 1 and 2 only, from 0.2 s on. Its links to nodes 3 and 4 stay cut, so
@@ -142,7 +142,7 @@ extension Schedule {
         fault(.partition, at: 10, nodes: [3, 4], clients: [0], for: 60_000)
         acquire(1, at: 200, autoRenew: true)
         fault(.nodeSettings, at: 3_500, nodes: [0, 1, 2], for: milliseconds + 150, text: "none")
-        then(.release, 1, at: 3_400)
+        then(.release, worker: 1, at: 3_400)
         acquire(0, at: Double(3_500 + milliseconds - 200))
         // Client 1 looks again while it waits.
         if milliseconds > 1_500 { acquire(1, at: Double(3_500 + milliseconds - 150)) }

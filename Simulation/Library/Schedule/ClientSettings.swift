@@ -65,9 +65,9 @@ extension ClientSettings {
     }
 
     /// - Parameter simulation: The limits for the client's numbers.
-    init(json: JSON, _ simulation: SimulationOptions) throws(ScheduleError) {
+    init(json: JSON, simulation: SimulationOptions) throws(ScheduleError) {
         let record = try JSONRecord(
-            json, "a client's settings",
+            json, subject: "a client's settings",
             keys: [
                 "ttl_us", "node_timeout_us", "fallback_delay_us", "quarantine_us", "drift_ppm",
             ])
@@ -84,6 +84,6 @@ extension ClientSettings {
         nodeTimeout = try time("node_timeout_us", millisecond, atMost: simulation.nodeTimeout)
         fallbackDelay = try time("fallback_delay_us", millisecond, atMost: simulation.fallbackDelay)
         quarantine = try time("quarantine_us", 1_000 * millisecond, atMost: ScheduleError.longest * 1_000)
-        driftPartsPerMillion = try record.optionalNumber("drift_ppm", 0...500_000)
+        driftPartsPerMillion = try record.optionalNumber("drift_ppm", in: 0...500_000)
     }
 }

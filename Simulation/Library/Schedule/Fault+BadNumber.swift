@@ -11,7 +11,7 @@ extension Fault {
     ///   - numbers: The highest number of each node for the resource.
     ///   - faults: All faults of the schedule.
     package func correction(
-        on node: Int, of numbers: [Int64], among faults: [Fault], _ options: SimulationOptions
+        on node: Int, of numbers: [Int64], among faults: [Fault], options: SimulationOptions
     ) -> Int64? {
         let wasJustWritten = faults.contains {
             $0.kind == .nodeBadNumber && $0.nodes.contains(node) && $0.at <= end && end - $0.at < options.ttl

@@ -1,8 +1,8 @@
 extension Fault {
     /// The fault as a label, without its time: `node 2 killed for 3 s`.
     package var sentence: String {
-        let clients = Self.list("client", clients)
-        let nodes = Self.list("node", nodes)
+        let clients = Self.list("client", indices: clients)
+        let nodes = Self.list("node", indices: nodes)
         let who = kind.target == .client ? clients : nodes
         let time = duration == Load.forever ? "the rest of the run" : Format.length(duration)
         let size = Format.length(abs(amount))
@@ -47,7 +47,7 @@ extension Fault {
         }
     }
 
-    private static func list(_ noun: String, _ indices: [Int]) -> String {
+    private static func list(_ noun: String, indices: [Int]) -> String {
         "\(noun)\(indices.count == 1 ? "" : "s") " + indices.map { String($0 + 1) }.joined(separator: ",")
     }
 }

@@ -9,7 +9,7 @@ package struct ScheduleError: Error, Hashable, CustomStringConvertible {
     }
 
     /// An error for a word that does not exist. It lists the words that do.
-    static func unknown(_ what: String, _ word: String, among words: [String]) -> ScheduleError {
+    static func unknown(_ what: String, word: String, among words: [String]) -> ScheduleError {
         ScheduleError("unknown \(what) \"\(word)\"; there are: \(words.joined(separator: ", "))")
     }
 
@@ -22,10 +22,10 @@ struct JSONRecord {
     private let json: JSON
     private let what: String
 
-    init(_ json: JSON, _ what: String, keys: [String]) throws(ScheduleError) {
+    init(_ json: JSON, subject what: String, keys: [String]) throws(ScheduleError) {
         guard case .object(let members) = json else { throw ScheduleError("\(what) is not an object") }
         for member in members where !keys.contains(member.key) {
-            throw .unknown("key of \(what)", member.key, among: keys)
+            throw .unknown("key of \(what)", word: member.key, among: keys)
         }
         self.json = json
         self.what = what
@@ -38,7 +38,7 @@ struct JSONRecord {
         return value
     }
 
-    func number(_ key: String, _ range: ClosedRange<Int64>) throws(ScheduleError) -> Int64 {
+    func number(_ key: String, in range: ClosedRange<Int64>) throws(ScheduleError) -> Int64 {
         guard case .number(let number) = try value(key) else { throw ScheduleError("\"\(key)\" is not a number") }
         guard range.contains(number) else {
             throw ScheduleError(
@@ -47,13 +47,13 @@ struct JSONRecord {
         return number
     }
 
-    func optionalNumber(_ key: String, _ range: ClosedRange<Int64>) throws(ScheduleError) -> Int64? {
-        has(key) ? try number(key, range) : nil
+    func optionalNumber(_ key: String, in range: ClosedRange<Int64>) throws(ScheduleError) -> Int64? {
+        has(key) ? try number(key, in: range) : nil
     }
 
     /// Reads a time: microseconds in the file, nanoseconds in memory.
     func time(_ key: String) throws(ScheduleError) -> Int64 {
-        try number(key, 0...ScheduleError.longest) * 1_000
+        try number(key, in: 0...ScheduleError.longest) * 1_000
     }
 
     func optionalTime(_ key: String) throws(ScheduleError) -> Int64? {
@@ -67,11 +67,11 @@ struct JSONRecord {
 
     /// Reads a word of a list, such as a kind of fault.
     func word<Word: CaseIterable & RawRepresentable<String>>(
-        _ key: String, _ what: String
+        _ key: String, subject what: String
     ) throws(ScheduleError) -> Word {
         let text = try string(key)
         guard let word = Word(rawValue: text) else {
-            throw .unknown(what, text, among: Word.allCases.map(\.rawValue))
+            throw .unknown(what, word: text, among: Word.allCases.map(\.rawValue))
         }
         return word
     }
@@ -94,7 +94,7 @@ struct JSONRecord {
         return elements
     }
 
-    func numbers(_ key: String, _ range: ClosedRange<Int64>, atMost count: Int) throws(ScheduleError) -> [Int64] {
+    func numbers(_ key: String, in range: ClosedRange<Int64>, atMost count: Int) throws(ScheduleError) -> [Int64] {
         guard has(key) else { return [] }
         var numbers: [Int64] = []
         for element in try array(key, atMost: count) {

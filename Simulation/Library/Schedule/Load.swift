@@ -27,7 +27,7 @@ package struct Load: Hashable, Sendable {
     /// When requests arrive, and for which lock. Without a rate, these are only the first request of each client.
     func requests(in schedule: Schedule) -> [Arrival] {
         let options = schedule.options
-        var random = Randomness(seed: schedule.seed, .workload, -1)
+        var random = Randomness(seed: schedule.seed, purpose: .workload, index: -1)
         // Without a rate, the first client has connected and won before the next one asks.
         let stagger = Self.firstJob + 4 * options.roundTrip
         let times =
@@ -92,13 +92,13 @@ extension Load {
 
     init(json: JSON) throws(ScheduleError) {
         let record = try JSONRecord(
-            json, "the load", keys: ["kind", "interval_us", "work_us", "longest_work_us", "wait_us", "end_us"])
-        kind = try record.word("kind", "workload")
+            json, subject: "the load", keys: ["kind", "interval_us", "work_us", "longest_work_us", "wait_us", "end_us"])
+        kind = try record.word("kind", subject: "workload")
         let least = try record.time("work_us")
-        work = try least...record.number("longest_work_us", least / 1_000...ScheduleError.longest) * 1_000
+        work = try least...record.number("longest_work_us", in: least / 1_000...ScheduleError.longest) * 1_000
         wait = try record.time("wait_us")
         end = try record.time("end_us")
         let shortest = max(1, end / 1_000 / Self.requestLimit)
-        interval = try record.optionalNumber("interval_us", shortest...ScheduleError.longest).map { $0 * 1_000 }
+        interval = try record.optionalNumber("interval_us", in: shortest...ScheduleError.longest).map { $0 * 1_000 }
     }
 }

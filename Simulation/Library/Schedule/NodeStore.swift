@@ -29,7 +29,7 @@ extension SimulationOptions {
 
     /// Draws what each node runs.
     mutating func drawStores(_ seed: UInt64) {
-        var random = Randomness(seed: seed, .options, 5)
+        var random = Randomness(seed: seed, purpose: .options, index: 5)
         stores = (0..<nodes).map { _ in random.choose([.redis, .redis, .postgresql, .mariadb, .etcd]) }
         nodeTimeout += 4 * Self.transactionTime
         keepStores()

@@ -21,7 +21,7 @@ extension SimulationOptions {
     var together: [Int] { uses.indices.filter { uses[$0] == .several } }
 
     /// The resource that stands for this one in what the checker is told. Of those that are locked together, it is the first.
-    func checked(_ resource: Int) -> Int { use(of: resource) == .several ? together[0] : resource }
+    func representative(_ resource: Int) -> Int { use(of: resource) == .several ? together[0] : resource }
 
     /// How often a run of a job may fail.
     static let jobAttempts = 3
@@ -32,7 +32,7 @@ extension SimulationOptions {
 
 extension Randomness {
     /// Draws the minimum hold and the mode of a request.
-    mutating func terms(on use: ResourceUse, _ options: SimulationOptions) -> (mode: Mode, minimumHold: Nanoseconds?) {
+    mutating func terms(on use: ResourceUse, options: SimulationOptions) -> (mode: Mode, minimumHold: Nanoseconds?) {
         switch use {
         case .plain: return (.exclusive, nil)
         case .kept:

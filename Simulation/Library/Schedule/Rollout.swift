@@ -21,7 +21,7 @@ package struct Rollout: Hashable, Sendable {
     package var newAt: [Int64]
 
     /// The lists of a client's process that starts at this time.
-    func lists(of client: Int, at time: Int64, _ mistake: Mistake? = nil) -> [[Int]] {
+    func lists(of client: Int, at time: Int64, mistake: Mistake? = nil) -> [[Int]] {
         var stage = time < bothAt[client] ? 0 : time < newAt[client] ? 1 : 2
         switch mistake {
         case .leavesOutBoth: if stage == 1 { stage = 2 }
@@ -34,8 +34,10 @@ package struct Rollout: Hashable, Sendable {
 
 extension SimulationOptions {
     /// The lists of nodes of a client's process that starts at this time: one, or the old and the new one.
-    func lists(of client: Int, at time: Int64, _ mistake: Rollout.Mistake? = nil) -> [[Int]] {
-        rollout?.lists(of: client, at: time, mistake) ?? [client < views.count ? views[client] : Array(0..<nodes)]
+    func lists(of client: Int, at time: Int64, mistake: Rollout.Mistake? = nil) -> [[Int]] {
+        rollout?.lists(of: client, at: time, mistake: mistake) ?? [
+            client < views.count ? views[client] : Array(0..<nodes)
+        ]
     }
 
     /// The lists of nodes that clients have at any time of the run.
@@ -45,16 +47,16 @@ extension SimulationOptions {
 
     /// Draws a change of the list: some nodes stay, some leave, and some are added.
     mutating func drawRollout(_ seed: UInt64) {
-        var random = Randomness(seed: seed, .options, 4)
+        var random = Randomness(seed: seed, purpose: .options, index: 4)
         var new = (0..<nodes).filter { _ in random.chance(perMille: 500) }
         let added = Int(random.within(new.isEmpty ? 1...3 : 0...3))
         new += nodes..<(nodes + added)
         let old = Array(0..<nodes)
         nodes += added
-        rollOut(from: old, to: new, &random)
+        rollOut(from: old, to: new, using: &random)
     }
 
-    mutating func rollOut(from old: [Int], to new: [Int], _ random: inout Randomness) {
+    mutating func rollOut(from old: [Int], to new: [Int], using random: inout Randomness) {
         func time(after start: Int64) -> Int64 { (start + random.below(ttl)) / 1_000 * 1_000 }
         let bothAt = (0..<clients).map { _ in time(after: ttl) }
         let newAt = (0..<clients).map { _ in time(after: bothAt.max()! + ttl) }
@@ -83,7 +85,7 @@ extension NodeSet {
 extension Schedule {
     /// Changes the list of nodes in a run without other faults. The lists share one node, or none.
     mutating func changeNodes() {
-        var random = Randomness(seed: seed, .test)
+        var random = Randomness(seed: seed, purpose: .test)
         faults = []
         options.nodes = 5
         options.views = []
@@ -94,7 +96,7 @@ extension Schedule {
         options.think = options.ttl / 8 + 1
         options.hold = options.ttl * 3
         options.autoRenewing = 1_000
-        options.rollOut(from: [0, 1, 2], to: seed % 2 == 0 ? [2, 3, 4] : [3, 4], &random)
+        options.rollOut(from: [0, 1, 2], to: seed % 2 == 0 ? [2, 3, 4] : [3, 4], using: &random)
         // The first client is the last one to get the new list.
         let last = options.rollout!.newAt.max()! + options.ttl * 2
         options.rollout!.newAt[0] = last
@@ -114,12 +116,12 @@ extension Rollout {
         ])
     }
 
-    init(json: JSON, _ simulation: SimulationOptions) throws(ScheduleError) {
-        let record = try JSONRecord(json, "a rollout", keys: ["old", "new", "both_at_us", "new_at_us"])
+    init(json: JSON, simulation: SimulationOptions) throws(ScheduleError) {
+        let record = try JSONRecord(json, subject: "a rollout", keys: ["old", "new", "both_at_us", "new_at_us"])
         old = try record.indices("old", of: "node", below: simulation.nodes)
         new = try record.indices("new", of: "node", below: simulation.nodes)
         func times(_ key: String) throws(ScheduleError) -> [Int64] {
-            let times = try record.numbers(key, 0...ScheduleError.longest, atMost: simulation.clients)
+            let times = try record.numbers(key, in: 0...ScheduleError.longest, atMost: simulation.clients)
             guard times.count == simulation.clients else {
                 throw ScheduleError(
                     "\"\(key)\" has \(times.count) times; each of the \(simulation.clients) clients needs one")

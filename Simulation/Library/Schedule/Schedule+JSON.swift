@@ -22,18 +22,18 @@ extension Schedule {
     /// Reads a schedule, and checks that every word and number in it is valid.
     package init(json: JSON) throws(ScheduleError) {
         let record = try JSONRecord(
-            json, "the schedule",
+            json, subject: "the schedule",
             keys: ["schema", "version", "seed", "mutant", "options", "heal_us", "end_us", "faults", "script"])
         guard try record.string("schema") == Self.schema else {
             throw ScheduleError("the schema is not \"\(Self.schema)\"")
         }
-        let version = try record.number("version", 1...Int64.max)
+        let version = try record.number("version", in: 1...Int64.max)
         guard version <= Self.version else {
             throw ScheduleError("the schema's version is \(version); this program knows versions up to \(Self.version)")
         }
-        self.init(seed: UInt64(bitPattern: try record.number("seed", Int64.min...Int64.max)))
+        self.init(seed: UInt64(bitPattern: try record.number("seed", in: Int64.min...Int64.max)))
         if let name = try record.optionalString("mutant") {
-            guard Mutant.named(name) != nil else { throw .unknown("mutant", name, among: Mutant.names) }
+            guard Mutant.named(name) != nil else { throw .unknown("mutant", word: name, among: Mutant.names) }
             mutant = name
         }
         options = try SimulationOptions(json: try record.value("options"))
@@ -42,7 +42,7 @@ extension Schedule {
         for element in try record.array("faults", atMost: 10_000) { faults.append(try Fault(json: element, options)) }
         if record.has("script") {
             for element in try record.array("script", atMost: 10_000) {
-                script.append(try Step(json: element, options))
+                script.append(try Step(json: element, options: options))
             }
         }
         faults.sort { $0.at < $1.at }
@@ -72,29 +72,33 @@ extension Fault {
     }
 
     init(json: JSON, _ options: SimulationOptions) throws(ScheduleError) {
-        let record = try JSONRecord(json, "a fault", keys: Self.keys)
-        let kind: Kind = try record.word("kind", "fault")
+        let record = try JSONRecord(json, subject: "a fault", keys: Self.keys)
+        let kind: Kind = try record.word("kind", subject: "fault")
         self.init(kind, at: try record.time("at_us"))
         // A fault uses exactly the keys that it writes.
-        _ = try JSONRecord(json, "the fault \(kind.rawValue)", keys: Self.keys.filter { self.json[$0] != nil })
+        _ = try JSONRecord(json, subject: "the fault \(kind.rawValue)", keys: Self.keys.filter { self.json[$0] != nil })
         if kind.target != .node { clients = try record.indices("clients", of: "client", below: options.clients) }
         if kind.target != .client { nodes = try record.indices("nodes", of: "node", below: options.nodes) }
         if !kind.isInstant { duration = try record.time("for_us") }
         let sign: Int64 = kind.mayBeNegative ? -1 : 0
         switch kind.unit {
         case .time:
-            amount = try record.number("amount_us", sign * ScheduleError.longest...ScheduleError.longest) * 1_000
-        case .partsPerBillion: amount = try record.number("rate_ppb", -999_999_999...9_000_000_000)
-        case .perMille: amount = try record.number("per_mille", 0...1_000)
-        case .resource: amount = try record.number("resource", 0...Int64(options.resources - 1))
-        case .fencingNumber: amount = try record.number("fencing_number", 1...Int64.max)
+            amount = try record.number("amount_us", in: sign * ScheduleError.longest...ScheduleError.longest) * 1_000
+        case .partsPerBillion: amount = try record.number("rate_ppb", in: -999_999_999...9_000_000_000)
+        case .perMille: amount = try record.number("per_mille", in: 0...1_000)
+        case .resource: amount = try record.number("resource", in: 0...Int64(options.resources - 1))
+        case .fencingNumber: amount = try record.number("fencing_number", in: 1...Int64.max)
         case nil: break
         }
         if kind.hasText { text = try record.string("text") }
-        if kind == .nodeMemory { let _: EvictionPolicy = try record.word("text", "eviction policy") }
-        if kind == .nodeSettings { let _: SimulationOptions.Persistence = try record.word("text", "persistence") }
-        if kind == .nodeHandshake { let _: HandshakeDefect = try record.word("text", "defect of a handshake") }
-        if kind == .partition, record.has("direction") { direction = try record.word("direction", "direction") }
+        if kind == .nodeMemory { let _: EvictionPolicy = try record.word("text", subject: "eviction policy") }
+        if kind == .nodeSettings {
+            let _: SimulationOptions.Persistence = try record.word("text", subject: "persistence")
+        }
+        if kind == .nodeHandshake { let _: HandshakeDefect = try record.word("text", subject: "defect of a handshake") }
+        if kind == .partition, record.has("direction") {
+            direction = try record.word("direction", subject: "direction")
+        }
     }
 }
 
@@ -111,21 +115,21 @@ extension Schedule.Step {
         ])
     }
 
-    init(json: JSON, _ options: SimulationOptions) throws(ScheduleError) {
+    init(json: JSON, options: SimulationOptions) throws(ScheduleError) {
         let record = try JSONRecord(
-            json, "a step",
+            json, subject: "a step",
             keys: [
                 "at_us", "worker", "do", "resource", "ttl_us", "wait_us", "maximum_hold_us", "maximum_attempts",
                 "delay_us", "auto_renew",
             ])
         self.init(
-            try record.word("do", "step"), at: try record.time("at_us"),
-            worker: Int(try record.number("worker", 0...Int64(options.workers - 1))))
-        resource = Int(try record.optionalNumber("resource", 0...Int64(options.resources - 1)) ?? 0)
+            try record.word("do", subject: "step"), at: try record.time("at_us"),
+            worker: Int(try record.number("worker", in: 0...Int64(options.workers - 1))))
+        resource = Int(try record.optionalNumber("resource", in: 0...Int64(options.resources - 1)) ?? 0)
         ttl = try record.optionalTime("ttl_us") ?? 0
         wait = try record.optionalTime("wait_us") ?? 0
         maximumHold = try record.optionalTime("maximum_hold_us") ?? 0
-        maximumAttempts = Int(try record.optionalNumber("maximum_attempts", 0...1_000) ?? 0)
+        maximumAttempts = Int(try record.optionalNumber("maximum_attempts", in: 0...1_000) ?? 0)
         delay = try record.optionalTime("delay_us") ?? 0
         autoRenew = try record.optionalBool("auto_renew") ?? false
     }

@@ -1,28 +1,28 @@
 import RedlockCore
 
 extension Schedule {
-    package init(random seed: UInt64, _ profile: Profile) { self.init(random: seed, profile) { _ in } }
+    package init(random seed: UInt64, profile: Profile) { self.init(random: seed, profile: profile) { _ in } }
 
     /// Draws a schedule from a seed: first the run's knobs, then its faults, one kind after the other.
     ///
     /// - Parameter fit: Changes the knobs before the faults are drawn.
-    package init(random seed: UInt64, _ profile: Profile, fitting fit: (inout SimulationOptions) throws -> Void)
+    package init(random seed: UInt64, profile: Profile, fitting fit: (inout SimulationOptions) throws -> Void)
         rethrows
     {
         self.init(seed: seed)
-        var random = Randomness(seed: seed, .options)
-        options = SimulationOptions(random: &random, profile)
-        var fencing = Randomness(seed: seed, .fencing)
+        var random = Randomness(seed: seed, purpose: .options)
+        options = SimulationOptions(random: &random, profile: profile)
+        var fencing = Randomness(seed: seed, purpose: .fencing)
         options.drawFencing(&fencing)
         options.drawSafeguards(seed)
         options.drawLimits(seed)
-        options.drawClients(seed, profile)
+        options.drawClients(seed, profile: profile)
         if profile == .modes { options.drawUses(seed) }
         if profile == .stores { options.drawStores(seed) }
         if profile == .restarts { options.drawRestarts(seed) }
         try fit(&options)
         if profile == .rollout { options.drawRollout(seed) }
-        options.drawQuarantines(seed, profile)
+        options.drawQuarantines(seed, profile: profile)
         healAt = min(max(options.ttl * random.within(2...8), Self.shortestRun), Self.longestRun)
         // Some seeds have no faults, to check promises that hold only without faults, such as the limit on polling.
         // Order is such a promise, so the profile of the kinds of locks has more of them.
@@ -45,12 +45,12 @@ extension Schedule {
 
     private mutating func addFaults(_ profile: Profile) {
         for kind in profile.kinds {
-            var random = Randomness(seed: seed, .faults, Fault.Kind.allCases.firstIndex(of: kind)!)
+            var random = Randomness(seed: seed, purpose: .faults, index: Fault.Kind.allCases.firstIndex(of: kind)!)
             guard !random.chance(perMille: Self.leftOut) else { continue }
             let pause = random.within(500...4_000)
             var time = SimulationOptions.milliseconds(random.within(0...pause))
             while time < healAt {
-                add(kind, at: time, profile, &random)
+                add(kind, at: time, profile: profile, using: &random)
                 time += SimulationOptions.milliseconds(random.within(1...(2 * pause)))
             }
         }
@@ -72,7 +72,7 @@ extension Schedule {
         }
         options.keepRollout()
         options.keepStores()
-        for index in faults.indices { keepWords(of: index, profile) }
+        for index in faults.indices { keepWords(of: index, profile: profile) }
         options.keepContracts(profile)
         // Only one node may have bad numbers, the first that was drawn. A majority with bad numbers is not tolerated.
         let bad = faults.first { $0.kind == .nodeBadNumber }?.nodes.first.map { [$0] }
@@ -86,22 +86,22 @@ extension Schedule {
     }
 
     /// Replaces words that the profile does not allow. Only profiles that lose keys evict.
-    private mutating func keepWords(of index: Int, _ profile: Profile) {
+    private mutating func keepWords(of index: Int, profile: Profile) {
         guard faults[index].kind == .nodeMemory, !profile.forgets else { return }
         faults[index].text = Fault.EvictionPolicy.noEviction.rawValue
     }
 
-    mutating func add(_ kind: Fault.Kind, at time: Int64, _ profile: Profile, _ random: inout Randomness) {
+    mutating func add(_ kind: Fault.Kind, at time: Int64, profile: Profile, using random: inout Randomness) {
         var fault = Fault(kind, at: time / 1_000 * 1_000)
         switch kind.target {
         case .node: fault.nodes = [Int(random.below(Int64(options.nodes)))]
         case .client: fault.clients = [Int(random.below(Int64(options.clients)))]
         case .link:
-            fault.clients = Self.some(of: options.clients, &random)
-            fault.nodes = Self.some(of: options.nodes, &random)
+            fault.clients = Self.some(of: options.clients, using: &random)
+            fault.nodes = Self.some(of: options.nodes, using: &random)
         }
-        if !kind.isInstant { fault.duration = Self.microseconds(length(of: kind, &random)) }
-        fault.amount = amount(of: kind, profile, &random)
+        if !kind.isInstant { fault.duration = Self.microseconds(length(of: kind, using: &random)) }
+        fault.amount = amount(of: kind, profile: profile, using: &random)
         if kind.unit == .time { fault.amount = Self.microseconds(fault.amount) }
         // With fewer than three nodes no node may fail, so none may have a bad number.
         if kind == .nodeBadNumber, options.nodes < 3 { return }
@@ -114,7 +114,7 @@ extension Schedule {
     }
 
     /// Returns one, some, or all of `count` indices.
-    private static func some(of count: Int, _ random: inout Randomness) -> [Int] {
+    private static func some(of count: Int, using random: inout Randomness) -> [Int] {
         switch random.below(4) {
         case 0: return Array(0..<count)
         case 1: return [Int(random.below(Int64(count)))]
@@ -127,11 +127,11 @@ extension Schedule {
     static func microseconds(_ nanoseconds: Int64) -> Int64 { nanoseconds / 1_000 * 1_000 }
 
     /// Draws a duration from 1 ms to twice the TTL. Every order of magnitude is equally likely.
-    func length(of kind: Fault.Kind, _ random: inout Randomness) -> Int64 {
+    func length(of kind: Fault.Kind, using random: inout Randomness) -> Int64 {
         random.logarithmic(SimulationOptions.milliseconds(1)...max(options.ttl * 2, SimulationOptions.milliseconds(2)))
     }
 
-    func amount(of kind: Fault.Kind, _ profile: Profile, _ random: inout Randomness) -> Int64 {
+    func amount(of kind: Fault.Kind, profile: Profile, using random: inout Randomness) -> Int64 {
         switch kind {
         case .nodeSlow, .fsyncStall, .linkDelay:
             return random.logarithmic(SimulationOptions.milliseconds(1) / 10...options.nodeTimeout * 4)
@@ -198,7 +198,7 @@ extension Schedule {
 
 extension SimulationOptions {
     /// Draws every knob, because some bugs show only with two nodes, short TTLs and long delays together.
-    init(random: inout Randomness, _ profile: Profile) {
+    init(random: inout Randomness, profile: Profile) {
         self.init()
         nodes = random.choose([5, 5, 5, 5, 3, 3, 3, 4, 7, 2, 1, 6])
         clients = random.choose([2, 2, 3, 3, 3, 4, 5])
@@ -250,14 +250,14 @@ extension SimulationOptions {
 
     /// Draws the safeguards against nodes that lose keys and clocks that jump. Usually they are on.
     mutating func drawSafeguards(_ seed: UInt64) {
-        var random = Randomness(seed: seed, .options, 1)
+        var random = Randomness(seed: seed, purpose: .options, index: 1)
         quarantine = random.choose([-1_000, -1_000, -1_000, 0])
         watchesClocks = random.chance(perMille: 750)
     }
 
     /// Draws the less usual parameters of requests. Half of the runs leave out each of them.
     mutating func drawLimits(_ seed: UInt64) {
-        var random = Randomness(seed: seed, .options, 2)
+        var random = Randomness(seed: seed, purpose: .options, index: 2)
         maximumHolds = random.choose([0, 0, 200, 800])
         maximumAttempts = random.choose([0, 0, 200, 800])
         otherExtensions = random.choose([0, 0, 300, 1_000])
@@ -268,7 +268,7 @@ extension SimulationOptions {
 
     /// Draws few nodes, as most users have, and long holds. In half of the runs, all clients but the first are short-lived.
     mutating func drawRestarts(_ seed: UInt64) {
-        var random = Randomness(seed: seed, .options, 6)
+        var random = Randomness(seed: seed, purpose: .options, index: 6)
         (nodes, quarantine) = (random.choose([1, 1, 3, 5]), -1_000)
         nodeRates = Array(nodeRates.prefix(nodes))
         hold = ttl * random.within(1...6)
@@ -276,8 +276,8 @@ extension SimulationOptions {
     }
 
     /// Draws the times of the quarantine. A short one has an exception to the guarantee, so only profiles about lost data have it.
-    mutating func drawQuarantines(_ seed: UInt64, _ profile: Profile) {
-        var random = Randomness(seed: seed, .options, 9)
+    mutating func drawQuarantines(_ seed: UInt64, profile: Profile) {
+        var random = Randomness(seed: seed, purpose: .options, index: 9)
         showsReplicas = random.chance(perMille: 500)
         guard quarantine < 0, profile.forgets || profile == .restarts, random.chance(perMille: 667) else { return }
         quarantine = Self.milliseconds(random.choose([1_000, 1_000, 3_000]))
@@ -290,7 +290,7 @@ extension SimulationOptions {
 
     /// Draws one to four resources, and how each is used.
     mutating func drawUses(_ seed: UInt64) {
-        var random = Randomness(seed: seed, .options, 4)
+        var random = Randomness(seed: seed, purpose: .options, index: 4)
         resources = Int(random.within(1...4))
         uses = (0..<resources).map { _ in random.choose(ResourceUse.allCases) }
         if random.chance(perMille: 125) { lyingQueues = Int(random.within(1...Int64(nodes))) }
@@ -299,10 +299,10 @@ extension SimulationOptions {
     }
 
     /// Draws separate settings for each client, in a third of the runs.
-    mutating func drawClients(_ seed: UInt64, _ profile: Profile) {
-        var random = Randomness(seed: seed, .options, 3)
+    mutating func drawClients(_ seed: UInt64, profile: Profile) {
+        var random = Randomness(seed: seed, purpose: .options, index: 3)
         guard random.chance(perMille: 333) else { return }
-        clientSettings = (0..<clients).map { _ in ClientSettings(random: &random, self) }
+        clientSettings = (0..<clients).map { _ in ClientSettings(random: &random, simulation: self) }
         keepContracts(profile)
     }
 
@@ -334,7 +334,7 @@ extension SimulationOptions {
 
 extension ClientSettings {
     /// Draws settings: each number is the run's, or another valid one.
-    init(random: inout Randomness, _ simulation: SimulationOptions) {
+    init(random: inout Randomness, simulation: SimulationOptions) {
         self.init()
         let capacity = 8 * simulation.delay + 2 * simulation.jitter
         let shortest = min(max(simulation.nodeTimeout * 3, SimulationOptions.milliseconds(100)), simulation.ttl)

@@ -15,12 +15,13 @@ extension Schedule {
         while begin < length {
             let end = min(begin + Self.period, length)
             for kind in profile.kinds {
-                var random = Randomness(seed: seed, .faults, Fault.Kind.allCases.firstIndex(of: kind)!, number)
+                var random = Randomness(
+                    seed: seed, purpose: .faults, index: Fault.Kind.allCases.firstIndex(of: kind)!, epoch: number)
                 guard !random.chance(perMille: Self.leftOutOfPeriod) else { continue }
                 let pause = random.within(3_000...12_000)
                 var time = begin + SimulationOptions.milliseconds(random.within(0...pause))
                 while time < end {
-                    add(kind, at: time, profile, &random)
+                    add(kind, at: time, profile: profile, using: &random)
                     time += SimulationOptions.milliseconds(random.within(1...(2 * pause)))
                 }
             }

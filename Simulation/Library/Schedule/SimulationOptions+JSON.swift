@@ -44,15 +44,15 @@ extension SimulationOptions {
     }
 
     package init(json: JSON) throws(ScheduleError) {
-        let record = try JSONRecord(json, "the run", keys: Self.keys)
+        let record = try JSONRecord(json, subject: "the run", keys: Self.keys)
         self.init()
-        nodes = Int(try record.number("nodes", 1...15))
-        clients = Int(try record.number("clients", 1...64))
+        nodes = Int(try record.number("nodes", in: 1...15))
+        clients = Int(try record.number("clients", in: 1...64))
         workersPerClient = Int(
             try record.optionalNumber(
-                "workers_per_client", 1...(record.has("load") ? Int64(Load.concurrencyLimit) : 26)) ?? 1)
-        resources = Int(try record.optionalNumber("resources", 1...Int64(Load.lockLimit)) ?? 1)
-        if record.has("persistence") { persistence = try record.word("persistence", "persistence") }
+                "workers_per_client", in: 1...(record.has("load") ? Int64(Load.concurrencyLimit) : 26)) ?? 1)
+        resources = Int(try record.optionalNumber("resources", in: 1...Int64(Load.lockLimit)) ?? 1)
+        if record.has("persistence") { persistence = try record.word("persistence", subject: "persistence") }
         func set(_ value: inout Int64, _ key: String, atLeast least: Int64 = 0) throws(ScheduleError) {
             guard let time = try record.optionalTime(key) else { return }
             guard time >= least else { throw ScheduleError("\"\(key)\" must be at least \(least / 1_000)") }
@@ -65,14 +65,14 @@ extension SimulationOptions {
         try set(&retryDelay, "retry_delay_us", atLeast: Self.milliseconds(1))
         try set(&retryJitter, "retry_jitter_us")
         try set(&fallbackDelay, "fallback_delay_us", atLeast: Self.milliseconds(1))
-        foreignClients = Int(try record.optionalNumber("foreign_clients", 0...64) ?? 0)
+        foreignClients = Int(try record.optionalNumber("foreign_clients", in: 0...64) ?? 0)
         try set(&lossMargin, "loss_margin_us")
         try set(&quarantine, "quarantine_us")
         guard quarantine <= 0 || quarantine >= Self.milliseconds(1_000) else {
             throw ScheduleError("\"quarantine_us\" must be 0 for none, or at least 1000000")
         }
         try set(&recovery, "recovery_us")
-        jobClients = Int(try record.optionalNumber("job_clients", 0...64) ?? 0)
+        jobClients = Int(try record.optionalNumber("job_clients", in: 0...64) ?? 0)
         showsReplicas = try record.optionalBool("shows_replicas") ?? false
         try set(&processLifetime, "process_lifetime_us", atLeast: Self.milliseconds(100))
         watchesClocks = try record.optionalBool("clock_watch") ?? watchesClocks
@@ -84,38 +84,38 @@ extension SimulationOptions {
         try set(&think, "think_us")
         try set(&wait, "wait_us")
         try set(&wallSkew, "wall_skew_us")
-        lateWrites = try record.optionalNumber("late_writes_per_mille", 0...1_000) ?? 0
-        fencedClients = Int(try record.optionalNumber("fenced_clients", 0...64) ?? 0)
-        driftPartsPerMillion = try record.optionalNumber("drift_ppm", 0...500_000) ?? driftPartsPerMillion
+        lateWrites = try record.optionalNumber("late_writes_per_mille", in: 0...1_000) ?? 0
+        fencedClients = Int(try record.optionalNumber("fenced_clients", in: 0...64) ?? 0)
+        driftPartsPerMillion = try record.optionalNumber("drift_ppm", in: 0...500_000) ?? driftPartsPerMillion
         twoSites = try record.optionalBool("two_sites") ?? false
-        autoRenewing = try record.optionalNumber("self_extending_per_mille", 0...1_000) ?? autoRenewing
-        cancelled = try record.optionalNumber("cancelled_per_mille", 0...1_000) ?? cancelled
-        permits = Int(try record.optionalNumber("permits", 1...64) ?? Int64(permits))
-        lyingQueues = Int(try record.optionalNumber("lying_queues", 0...15) ?? 0)
-        inFlightLimit = Int(try record.optionalNumber("in_flight_limit", 0...64) ?? 0)
+        autoRenewing = try record.optionalNumber("self_extending_per_mille", in: 0...1_000) ?? autoRenewing
+        cancelled = try record.optionalNumber("cancelled_per_mille", in: 0...1_000) ?? cancelled
+        permits = Int(try record.optionalNumber("permits", in: 1...64) ?? Int64(permits))
+        lyingQueues = Int(try record.optionalNumber("lying_queues", in: 0...15) ?? 0)
+        inFlightLimit = Int(try record.optionalNumber("in_flight_limit", in: 0...64) ?? 0)
         try set(&writeDelay, "write_delay_us")
         hasCapacity = try record.optionalBool("has_capacity") ?? false
         scripted = try record.optionalBool("scripted") ?? false
-        nodeRates = try record.numbers("node_rates_ppb", -999_999_999...9_000_000_000, atMost: nodes)
-        clientRates = try record.numbers("client_rates_ppb", -999_999_999...9_000_000_000, atMost: clients)
+        nodeRates = try record.numbers("node_rates_ppb", in: -999_999_999...9_000_000_000, atMost: nodes)
+        clientRates = try record.numbers("client_rates_ppb", in: -999_999_999...9_000_000_000, atMost: clients)
         try set(&logTime, "log_time_us")
-        maximumHolds = try record.optionalNumber("maximum_hold_per_mille", 0...1_000) ?? 0
-        maximumAttempts = try record.optionalNumber("maximum_attempts_per_mille", 0...1_000) ?? 0
-        otherExtensions = try record.optionalNumber("other_extensions_per_mille", 0...1_000) ?? 0
-        bodies = try record.optionalNumber("bodies_per_mille", 0...1_000) ?? 0
+        maximumHolds = try record.optionalNumber("maximum_hold_per_mille", in: 0...1_000) ?? 0
+        maximumAttempts = try record.optionalNumber("maximum_attempts_per_mille", in: 0...1_000) ?? 0
+        otherExtensions = try record.optionalNumber("other_extensions_per_mille", in: 0...1_000) ?? 0
+        bodies = try record.optionalNumber("bodies_per_mille", in: 0...1_000) ?? 0
         if record.has("client_settings") {
             for settings in try record.array("client_settings", atMost: clients) {
-                clientSettings.append(try ClientSettings(json: settings, self))
+                clientSettings.append(try ClientSettings(json: settings, simulation: self))
             }
         }
         if record.has("rollout") {
             guard !record.has("views") else { throw ScheduleError("the run has \"views\" and \"rollout\"; give one") }
-            rollout = try Rollout(json: try record.value("rollout"), self)
+            rollout = try Rollout(json: try record.value("rollout"), simulation: self)
         }
         if record.has("uses") {
             for word in try record.array("uses", atMost: min(resources, UInt32.bitWidth)) {
-                let use = try JSONRecord(.record(["use": word]), "a use", keys: ["use"])
-                uses.append(try use.word("use", "use of a resource"))
+                let use = try JSONRecord(.record(["use": word]), subject: "a use", keys: ["use"])
+                uses.append(try use.word("use", subject: "use of a resource"))
             }
         }
         if record.has("stores") {
@@ -123,13 +123,13 @@ extension SimulationOptions {
                 throw ScheduleError("the run has \"stores\", and other stores than Redis have plain locks only")
             }
             for word in try record.array("stores", atMost: nodes) {
-                let store = try JSONRecord(.record(["store": word]), "a node", keys: ["store"])
-                stores.append(try store.word("store", "store"))
+                let store = try JSONRecord(.record(["store": word]), subject: "a node", keys: ["store"])
+                stores.append(try store.word("store", subject: "store"))
             }
         }
         if record.has("views") {
             for view in try record.array("views", atMost: clients) {
-                let list = try JSONRecord(.record(["view": view]), "a view", keys: ["view"])
+                let list = try JSONRecord(.record(["view": view]), subject: "a view", keys: ["view"])
                 views.append(try list.indices("view", of: "node", below: nodes))
             }
         }

@@ -67,7 +67,7 @@ struct EventQueue: Sendable {
     var nextTime: Int64 { heap.first?.time ?? .max }
 
     @inline(__always)
-    mutating func add(_ kind: Kind, _ subject: Int, _ number: UInt32 = 0, at time: Int64) {
+    mutating func add(_ kind: Kind, subject: Int, number: UInt32 = 0, at time: Int64) {
         let item = Item(
             time: time, sequence: sequence, kind: kind, subject: Int32(truncatingIfNeeded: subject), number: number)
         sequence += 1

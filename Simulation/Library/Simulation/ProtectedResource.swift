@@ -11,14 +11,15 @@ struct ProtectedResource: Sendable {
         self.acceptsLower = acceptsLower
     }
 
-    mutating func take(_ write: PendingWrite, _ timeline: inout Timeline) {
+    mutating func take(_ write: PendingWrite, timeline: inout Timeline) {
         timeline.record(
             .writeArrived(
-                grant: write.grant, checkedAt: write.checkedAt, isAccepted: accepts(write.fencingToken, write.resource))
+                grant: write.grant, checkedAt: write.checkedAt,
+                isAccepted: accepts(write.fencingToken, resource: write.resource))
         )
     }
 
-    private mutating func accepts(_ token: Int64?, _ resource: Int) -> Bool {
+    private mutating func accepts(_ token: Int64?, resource: Int) -> Bool {
         guard let token else { return true }
         if token < highestTokens[resource], !acceptsLower { return false }
         highestTokens[resource] = max(highestTokens[resource], token)

@@ -26,7 +26,7 @@ package struct Randomness: RandomNumberGenerator, Sendable {
         case experiment
     }
 
-    package init(seed: UInt64, _ purpose: Purpose, _ index: Int = 0, _ epoch: Int = 0) {
+    package init(seed: UInt64, purpose: Purpose, index: Int = 0, epoch: Int = 0) {
         var mixer = SplitMix64(seed: seed ^ (purpose.rawValue &* 0x9e37_79b9_7f4a_7c15))
         mixer = SplitMix64(seed: mixer.next() ^ UInt64(truncatingIfNeeded: index) &* 0xd1b5_4a32_d192_ed03)
         mixer = SplitMix64(seed: mixer.next() ^ UInt64(truncatingIfNeeded: epoch) &* 0x8cb9_2ba7_2f3d_8dd7)

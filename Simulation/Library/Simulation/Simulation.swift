@@ -31,7 +31,7 @@ package struct Simulation {
         stepLimit = schedule.stepLimit
         let mutant = schedule.mutant.flatMap(Mutant.named)
         timeline = Timeline(Checker(schedule, tracing: tracing), tracing: tracing)
-        clients = Mutant.activating(mutant) { Clients(schedule, mutant, tracing: tracing) }
+        clients = Mutant.activating(mutant) { Clients(schedule, mutant: mutant, tracing: tracing) }
         network = Network(schedule.options, seed: schedule.seed)
         cluster = Cluster(schedule)
         faults = Faults(schedule)
@@ -44,19 +44,21 @@ package struct Simulation {
     package var trace: [TraceRecord] { timeline.records }
 
     private mutating func addPlannedEvents() {
-        for index in schedule.faults.indices { timeline.add(.faultBegin, index, at: schedule.faults[index].at) }
-        for index in schedule.script.indices { timeline.add(.script, index, at: schedule.script[index].at) }
+        for index in schedule.faults.indices {
+            timeline.add(.faultBegin, subject: index, at: schedule.faults[index].at)
+        }
+        for index in schedule.script.indices { timeline.add(.script, subject: index, at: schedule.script[index].at) }
         if let rollout = schedule.options.rollout {
             for client in 0..<schedule.options.clients {
-                timeline.add(.nextLists, client, at: rollout.bothAt[client])
-                timeline.add(.nextLists, client, at: rollout.newAt[client])
+                timeline.add(.nextLists, subject: client, at: rollout.bothAt[client])
+                timeline.add(.nextLists, subject: client, at: rollout.newAt[client])
             }
         }
         if case let lifetime = schedule.options.processLifetime, lifetime > 0 {
-            for client in 1..<schedule.options.clients { timeline.add(.lifetimeOver, client, at: lifetime) }
+            for client in 1..<schedule.options.clients { timeline.add(.lifetimeOver, subject: client, at: lifetime) }
         }
-        timeline.add(.heal, 0, at: schedule.healAt)
-        timeline.add(.end, 0, at: schedule.options.load?.end ?? max(schedule.endAt, schedule.lastFaultEnd))
+        timeline.add(.heal, subject: 0, at: schedule.healAt)
+        timeline.add(.end, subject: 0, at: schedule.options.load?.end ?? max(schedule.endAt, schedule.lastFaultEnd))
     }
 
     /// Runs to the end, and returns the outcome.
@@ -64,13 +66,14 @@ package struct Simulation {
 
     private mutating func runEvents() -> Outcome {
         cluster.recordBeginning(&timeline)
-        clients.begin(&network, &timeline)
+        clients.begin(&network, timeline: &timeline)
         while let event = timeline.next() {
             handle(event)
             if stopsAtViolation, timeline.isViolated { timeline.isOver = true }
             if timeline.outcome.events >= stepLimit {
                 clients.endWithoutProgress(
-                    "the run exceeded its limit of \(Format.grouped(timeline.outcome.events)) steps", &timeline)
+                    "the run exceeded its limit of \(Format.grouped(timeline.outcome.events)) steps",
+                    timeline: &timeline)
             }
         }
         finish()
@@ -81,18 +84,20 @@ package struct Simulation {
         let subject = Int(event.subject)
         switch event.kind {
         case .toNode:
-            if network.isCurrent(event) { cluster.receive(over: subject, &network, &timeline) }
+            if network.isCurrent(event) { cluster.receive(over: subject, network: &network, timeline: &timeline) }
         case .toClient:
-            if network.isCurrent(event) { clients.receive(over: subject, &network, &timeline) }
-        case .timer: clients.timerFired(subject, event.number, &network, &timeline)
-        case .work, .write, .cancel, .script: clients.runTask(event, &network, &timeline)
-        case .writeArrival: resource.take(clients.writeArrives(subject), &timeline)
-        case .wallPutRight: clients.putWallRight(subject, &timeline)
-        case .nextLists: clients.takeNextLists(subject, &network, &timeline)
-        case .lifetimeOver: clients.endLifetime(subject, &network, &timeline)
-        case .faultBegin: faults.begin(subject, &clients, &network, &cluster, &timeline)
-        case .faultEnd: faults.end(subject, &clients, &network, &cluster, &timeline)
-        case .strobe: faults.strobe(subject, event.number, &cluster, &timeline)
+            if network.isCurrent(event) { clients.receive(over: subject, network: &network, timeline: &timeline) }
+        case .timer: clients.timerFired(subject, number: event.number, network: &network, timeline: &timeline)
+        case .work, .write, .cancel, .script: clients.runTask(event, network: &network, timeline: &timeline)
+        case .writeArrival: resource.take(clients.writeArrives(subject), timeline: &timeline)
+        case .wallPutRight: clients.putWallRight(subject, timeline: &timeline)
+        case .nextLists: clients.takeNextLists(subject, network: &network, timeline: &timeline)
+        case .lifetimeOver: clients.endLifetime(subject, network: &network, timeline: &timeline)
+        case .faultBegin:
+            faults.begin(subject, clients: &clients, network: &network, cluster: &cluster, timeline: &timeline)
+        case .faultEnd:
+            faults.end(subject, clients: &clients, network: &network, cluster: &cluster, timeline: &timeline)
+        case .strobe: faults.strobe(subject, count: event.number, cluster: &cluster, timeline: &timeline)
         case .heal: timeline.record(.healed)
         case .end: timeline.isOver = true
         // Only the checker's own queue has these.

@@ -26,8 +26,8 @@ struct Timeline: Sendable {
 
     /// Adds an event. Events of the same time happen in the order in which they were added.
     @inline(__always)
-    mutating func add(_ kind: EventQueue.Kind, _ subject: Int, _ number: UInt32 = 0, at time: Int64) {
-        queue.add(kind, subject, number, at: time)
+    mutating func add(_ kind: EventQueue.Kind, subject: Int, number: UInt32 = 0, at time: Int64) {
+        queue.add(kind, subject: subject, number: number, at: time)
     }
 
     /// Moves the time to the next event, and returns it; nil at the end of the run.

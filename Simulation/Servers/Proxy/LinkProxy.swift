@@ -100,7 +100,7 @@ package final class LinkProxy: Sendable {
     private func serve(_ loop: inout ProxyLoop) -> Bool {
         shared.withLock { shared in
             guard !shared.isStopped else { return false }
-            loop.serve(shared.links, shared.orders)
+            loop.serve(shared.links, orders: shared.orders)
             shared.orders = ProxyOrders()
             return true
         }

@@ -98,7 +98,7 @@ struct ProxyLoop {
     }
 
     /// Reads the data that has come, and delivers the parcels that are due. Does not block.
-    mutating func serve(_ links: [LinkSettings], _ orders: ProxyOrders) {
+    mutating func serve(_ links: [LinkSettings], orders: ProxyOrders) {
         self.links = links
         cuts.merge(orders.cuts) { $1 }
         for index in connections.indices where orders.resets.contains(connections[index].link) { reset(index) }
@@ -176,7 +176,7 @@ struct ProxyLoop {
         let now = BootClock.nanoseconds
         if connections[index].client >= 0, !connections[index].toServer.isEnding {
             switch Sockets.read(connections[index].client, atMost: largestMessage(index)) {
-            case .bytes(let bytes): takeFromClient(index, bytes, now)
+            case .bytes(let bytes): takeFromClient(index, received: bytes, at: now)
             case .nothing: break
             case .ended:
                 connections[index].toServer.isEnding = true
@@ -193,7 +193,7 @@ struct ProxyLoop {
                 connections[index].toClient.add(connections[index].security?.takeOutput() ?? bytes, at: time)
             case .nothing: break
             case .ended:
-                endToClient(index, now)
+                endToClient(index, at: now)
                 close(connections[index].server)
                 connections[index].server = -1
             }
@@ -202,14 +202,14 @@ struct ProxyLoop {
 
     private func largestMessage(_ index: Int) -> Int { max(1, links[connections[index].link].largestMessage) }
 
-    private mutating func takeFromClient(_ index: Int, _ received: [UInt8], _ now: Int64) {
+    private mutating func takeFromClient(_ index: Int, received: [UInt8], at now: Int64) {
         let link = connections[index].link
         var bytes = received
         if let security = connections[index].security {
             let isSound = security.open(&bytes)
             // Like a TCP connection, a TLS connection is accepted without the server.
             sendTLSMessages(index, at: now + transit(link))
-            if !isSound, !connections[index].toClient.isEnding { return endToClient(index, now) }
+            if !isSound, !connections[index].toClient.isEnding { return endToClient(index, at: now) }
             if bytes.isEmpty { return }
         }
         let mark = connections[index].inspect?(bytes, now)
@@ -231,7 +231,7 @@ struct ProxyLoop {
     }
 
     /// Lets the client see the end of the connection when the network allows.
-    private mutating func endToClient(_ index: Int, _ now: Int64) {
+    private mutating func endToClient(_ index: Int, at now: Int64) {
         let time = now + transit(connections[index].link)
         connections[index].toClient.isEnding = true
         connections[index].security?.close()
@@ -263,13 +263,13 @@ struct ProxyLoop {
             let link = links[connections[index].link]
             if link.blocksToServer == 0 {
                 if link.serverSpeaksFirst, !connections[index].isDialled { _ = dial(index) }
-                deliverToServer(index, now)
+                deliverToServer(index, at: now)
             }
-            if !connections[index].isOver, link.blocksToClient == 0 { deliverToClient(index, now) }
+            if !connections[index].isOver, link.blocksToClient == 0 { deliverToClient(index, at: now) }
         }
     }
 
-    private mutating func deliverToServer(_ index: Int, _ now: Int64) {
+    private mutating func deliverToServer(_ index: Int, at now: Int64) {
         while let parcel = connections[index].toServer.parcels.first, parcel.readyAt <= now {
             if parcel.bytes.isEmpty {
                 // The client is gone, and everything that it sent has arrived.
@@ -278,7 +278,7 @@ struct ProxyLoop {
             guard dial(index) else { return }
             guard let sent = Sockets.write(parcel.bytes, to: connections[index].server) else {
                 // The server has closed: the client learns of it in time.
-                return serverIsGone(index, now)
+                return serverIsGone(index, at: now)
             }
             connections[index].toServer.held -= sent
             guard sent == parcel.bytes.count else {
@@ -299,7 +299,7 @@ struct ProxyLoop {
         if connections[index].server >= 0 { return true }
         guard !connections[index].isDialled, let server = Sockets.connect(to: links[connections[index].link])
         else {
-            serverIsGone(index, BootClock.nanoseconds)
+            serverIsGone(index, at: BootClock.nanoseconds)
             return false
         }
         connections[index].isDialled = true
@@ -308,7 +308,7 @@ struct ProxyLoop {
     }
 
     /// Drops the data for the server. The client sees the end of the connection when the network allows.
-    private mutating func serverIsGone(_ index: Int, _ now: Int64) {
+    private mutating func serverIsGone(_ index: Int, at now: Int64) {
         connections[index].isDialled = true
         if connections[index].server >= 0 { close(connections[index].server) }
         connections[index].server = -1
@@ -316,13 +316,13 @@ struct ProxyLoop {
         connections[index].toServer.held = 0
         guard connections[index].client >= 0 else { return abort(index) }
         guard !connections[index].toClient.isEnding else { return }
-        endToClient(index, now)
+        endToClient(index, at: now)
     }
 
-    private mutating func deliverToClient(_ index: Int, _ now: Int64) {
+    private mutating func deliverToClient(_ index: Int, at now: Int64) {
         while let parcel = connections[index].toClient.parcels.first, parcel.readyAt <= now {
             if parcel.bytes.isEmpty { return abort(index) }
-            if cutsHere(index, parcel.bytes) { return }
+            if cutsHere(index, bytes: parcel.bytes) { return }
             if connections[index].client >= 0 {
                 guard let sent = Sockets.write(parcel.bytes, to: connections[index].client) else {
                     // The next read finds the end of the client.
@@ -342,7 +342,7 @@ struct ProxyLoop {
     }
 
     /// Ends a connection within these bytes, if that was ordered.
-    private mutating func cutsHere(_ index: Int, _ bytes: ArraySlice<UInt8>) -> Bool {
+    private mutating func cutsHere(_ index: Int, bytes: ArraySlice<UInt8>) -> Bool {
         let link = connections[index].link
         guard connections[index].client >= 0, let cut = cuts[link], cut.bytesLeft < bytes.count else { return false }
         cuts[link] = nil

@@ -11,7 +11,7 @@ package enum Sockets {
 
     /// Listens on a port that the system chooses.
     static func listen() throws(Failure) -> (descriptor: Int32, port: UInt16) {
-        let descriptor = makeSocket(AF_INET, .stream, blocks: false)
+        let descriptor = makeSocket(AF_INET, kind: .stream, blocks: false)
         guard descriptor >= 0 else { throw Failure(description: "no socket: \(lastError)") }
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)

@@ -13,7 +13,7 @@ package final class EtcdServer: LocalServer {
     package var url: String { "etcd://\(name)" }
     package var scheme: String { settings.contains { $0.hasPrefix("--cert-file") } ? "https" : "http" }
 
-    private init(keepsKeys: Bool, _ settings: [String]) throws {
+    private init(keepsKeys: Bool, settings: [String]) throws {
         process = try ServerProcess()
         self.keepsKeys = keepsKeys
         self.settings = settings
@@ -29,7 +29,7 @@ package final class EtcdServer: LocalServer {
         let peer = "http://127.0.0.1:1"
         let server = try EtcdServer(
             keepsKeys: keepsKeys,
-            [
+            settings: [
                 "--name=one", "--listen-peer-urls=http://127.0.0.1:0", "--initial-advertise-peer-urls=\(peer)",
                 "--initial-cluster=one=\(peer)",
                 // The cluster's ID is made from this and the peers' URLs.
@@ -46,7 +46,7 @@ package final class EtcdServer: LocalServer {
         let members = try peers.enumerated().map { index, peer in
             try EtcdServer(
                 keepsKeys: true,
-                [
+                settings: [
                     "--name=member\(index)", "--listen-peer-urls=\(peer)", "--initial-advertise-peer-urls=\(peer)",
                     "--initial-cluster=\(cluster)",
                 ])
@@ -72,12 +72,12 @@ package final class EtcdServer: LocalServer {
                 "--advertise-client-urls=\(address)", "--logger=zap", "--log-level=error", "--heartbeat-interval=20",
                 "--election-timeout=200",
             ] + settings
-        ) { (try? ask("/v3/kv/txn", .record([:]))) != nil }
+        ) { (try? ask("/v3/kv/txn", request: .record([:]))) != nil }
     }
 
     /// Sends a request as an administrator. Fails if the server refuses it.
     @discardableResult
-    package func ask(_ path: String, _ request: JSON, token: String? = nil) throws -> JSON {
+    package func ask(_ path: String, request: JSON, token: String? = nil) throws -> JSON {
         let headers = token.map { ["--header", "Authorization: \($0)"] } ?? []
         let output = try ServerProcess.run(
             ["curl", "--silent", "--insecure", "--max-time", "10", "--data", request.compact] + headers
@@ -93,7 +93,7 @@ package final class EtcdServer: LocalServer {
             "key": .string("cmVkbG9jay9sb2NrLw=="), "range_end": .string("cmVkbG9jay9sb2NrMA=="),
             "count_only": .bool(true),
         ])
-        guard let answer = try? ask("/v3/kv/range", range) else { return nil }
+        guard let answer = try? ask("/v3/kv/range", request: range) else { return nil }
         if case .string(let count)? = answer["count"] { return Int(count) }
         return 0
     }

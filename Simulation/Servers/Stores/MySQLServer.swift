@@ -40,14 +40,14 @@ package final class MySQLServer: LocalSQLServer {
     package static func started(
         _ product: Product, keepsKeys: Bool = true, settings: [String] = []
     ) throws -> MySQLServer {
-        let server = try MySQLServer(product, keepsKeys: keepsKeys, settings)
+        let server = try MySQLServer(product, keepsKeys: keepsKeys, settings: settings)
         try server.takeData(of: try template(of: product))
         try server.launch()
         // A server that takes no writes is to become a replica.
         return server
     }
 
-    private init(_ product: Product, keepsKeys: Bool, _ settings: [String] = []) throws {
+    private init(_ product: Product, keepsKeys: Bool, settings: [String] = []) throws {
         self.product = product
         process = try ServerProcess()
         self.keepsKeys = keepsKeys

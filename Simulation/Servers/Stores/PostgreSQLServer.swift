@@ -15,13 +15,13 @@ package final class PostgreSQLServer: LocalSQLServer {
     ///
     /// - Parameter keepsKeys: Whether it has its keys after a restart. If not, it says so.
     package static func started(keepsKeys: Bool = true, settings: [String] = []) throws -> PostgreSQLServer {
-        let server = try PostgreSQLServer(keepsKeys: keepsKeys, settings)
+        let server = try PostgreSQLServer(keepsKeys: keepsKeys, settings: settings)
         try server.takeData(of: try template.get())
         try server.launch()
         return server
     }
 
-    private init(keepsKeys: Bool, _ settings: [String] = []) throws {
+    private init(keepsKeys: Bool, settings: [String] = []) throws {
         process = try ServerProcess()
         self.keepsKeys = keepsKeys
         self.settings = (keepsKeys ? [] : ["-c", "fsync=off"]) + settings
@@ -70,7 +70,7 @@ package final class PostgreSQLServer: LocalSQLServer {
     /// - Parameter isStreaming: If false, it waits for an archive that stays empty.
     package func startedStandby(isStreaming: Bool = true) throws -> PostgreSQLServer {
         let archive = ["-c", "primary_conninfo=", "-c", "restore_command=false"]
-        let server = try PostgreSQLServer(keepsKeys: true, isStreaming ? [] : archive)
+        let server = try PostgreSQLServer(keepsKeys: true, settings: isStreaming ? [] : archive)
         try ServerProcess.run([
             Self.program("pg_basebackup"), "-h", process.folder, "-p", String(port), "-U", "admin", "-D",
             server.data, "--write-recovery-conf", "--checkpoint=fast",

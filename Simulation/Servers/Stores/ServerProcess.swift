@@ -74,7 +74,7 @@ package final class ServerProcess: Sendable {
                     defer { process = child }
                     return process
                 }
-                if let last { reaper.ended(last) }
+                if let last { reaper.forget(last) }
             }
             usleep(10_000)
         }
@@ -120,6 +120,6 @@ package final class ServerProcess: Sendable {
         signalAll(signal)
         guard let child = process.withLock({ $0.take() }) else { return }
         child.wait()
-        reaper.ended(child)
+        reaper.forget(child)
     }
 }

@@ -100,7 +100,7 @@ final class Driver: @unchecked Sendable {
 
     /// - Parameter nodes: The nodes' names in messages, in the order of the links.
     init(
-        _ links: ClientLinks, nodes: [String], loop: EventLoop, _ parameters: Parameters, observers: Observers
+        _ links: ClientLinks, nodes: [String], loop: EventLoop, parameters: Parameters, observers: Observers
     ) {
         (self.links, confirmations) = links
         self.nodes = nodes
@@ -233,7 +233,7 @@ extension Driver {
             callers.insert(request, of: resource, as: lock)
             return lock
         case .cancelled:
-            failure = error(Refusal(reason: .cancelled, attempts: 0, votes: []), resource)
+            failure = error(Refusal(reason: .cancelled, attempts: 0, votes: []), about: resource)
         case .tooMany:
             let message = "\(Limits.locks) locks are already held or awaited; that is the limit of a client"
             failure = RedlockError(.unavailable, message, resource: resource)
@@ -245,7 +245,7 @@ extension Driver {
     private func timerFired(heardUntil: Instant) {
         timerTime = heardUntil
         pauses.finish(dueAt: clock.now())
-        links.timer()
+        links.handleTimer()
         handle(.timer(heardUntil: heardUntil))
     }
 
@@ -266,7 +266,7 @@ extension Driver {
         guard core.begin(clock, into: &directives) else { return }
         repeat {
             for index in directives.indices { carryOut(directives[index]) }
-        } while core.goOn(clock, into: &directives)
+        } while core.handleRemaining(clock, into: &directives)
         if !answered.isEmpty { resumeAnswered() }
     }
 
@@ -281,7 +281,7 @@ extension Driver {
     private func endIteration() {
         guard !isClosed else { return }
         links.flush()
-        core.wrote(clock)
+        core.recordWrite(clock)
         // The loop asks the group, without blocking: `notify` would start Dispatch's thread pool, which ends the process if
         // the system refuses it a descriptor. Only this loop leaves the group, so it cannot miss the last vote.
         if awaitsVotes, votesInFlight.wait(timeout: .now()) == .success {
@@ -305,7 +305,7 @@ extension Driver {
     private func carryOut(_ directive: Directive) {
         switch directive {
         case .connect(let node, let connection):
-            links.connect(node, handler(node, connection))
+            links.connect(node, handler(node, id: connection))
         case .disconnect(let node, _, let discardUnsent):
             if !discardUnsent { links.flush() }
             links.disconnect(node, discardUnsent: discardUnsent)
@@ -315,12 +315,12 @@ extension Driver {
         case .send(let command, let node):
             links.send(command, to: NodeSet(node))
         case .beginConfirmation(let node, let connection):
-            confirmations?.connect(node, handler(node, connection))
+            confirmations?.connect(node, handler(node, id: connection))
         case .endConfirmation(let node):
             // An orderly end, because servers log a reset.
             confirmations?.disconnect(node, discardUnsent: false)
         case .listen(let node, let connection):
-            links.listen(node, handler(node, connection))
+            links.listen(node, handler(node, id: connection))
         case .stopListening(let node, _):
             links.stopListening(node)
         case .subscribe(let key, let node):
@@ -340,7 +340,7 @@ extension Driver {
         }
     }
 
-    private func handler(_ node: Int, _ id: ConnectionID) -> (LinkEvent) -> Void {
+    private func handler(_ node: Int, id: ConnectionID) -> (LinkEvent) -> Void {
         { [self] event in
             switch event {
             case .connected(let handshake): handle(.connected(node: node, id, handshake))
@@ -363,14 +363,16 @@ extension Driver {
         case .granted(let lock, let grant, let ownerID):
             let state = LeaseState(ownerID, validUntil: grant.validUntil)
             let request = callers.replaceRequest(of: lock, by: state)
-            if let caller = request?.finish(.success(Granted(lock, grant, state))) { answered.append(caller) }
+            if let caller = request?.finish(.success(Granted(lock, grant: grant, state: state))) {
+                answered.append(caller)
+            }
         case .refused(let lock, let refusal):
             guard let recipient = callers.remove(lock) else { return }
-            if let caller = recipient.request?.finish(.failure(error(refusal, recipient.resource))) {
+            if let caller = recipient.request?.finish(.failure(error(refusal, about: recipient.resource))) {
                 answered.append(caller)
             }
         case .extended(let lock, let validUntil, let callers):
-            self.callers.lease(of: lock)?.extended(until: validUntil)
+            self.callers.lease(of: lock)?.recordRenewal(until: validUntil)
             for caller in callers {
                 extensions.removeValue(forKey: caller)?.caller.answer(.success(validUntil))
             }
@@ -383,15 +385,15 @@ extension Driver {
                 call.caller.answer(.failure(error))
             }
         case .doubted(let lock, let validUntil):
-            callers.lease(of: lock)?.doubted(until: validUntil, at: clock.now())
+            callers.lease(of: lock)?.recordClockGain(until: validUntil, at: clock.now())
         case .atRisk(let lock, _):
-            callers.lease(of: lock)?.risk(true)
+            callers.lease(of: lock)?.setAtRisk(true)
         case .recovered(let lock, _):
-            callers.lease(of: lock)?.risk(false)
+            callers.lease(of: lock)?.setAtRisk(false)
         case .lost(let lock, let loss), .foundGone(let lock, let loss):
             guard let recipient = callers[lock] else { return }
             recipient.lease?.withLock { $0.mayHaveLostKeys = !loss.reason.leavesKeysIntact }
-            recipient.lease?.lost(
+            recipient.lease?.recordLoss(
                 RedlockError(
                     loss.reason == .shutDown ? .shutDown : .lost, loss.message, resource: recipient.resource,
                     votes: votes(loss.votes, after: loss.pause)))
@@ -405,16 +407,16 @@ extension Driver {
         case .minimumHoldNotKept(let lock):
             callers.lease(of: lock)?.withLock { $0.isMinimumHoldLost = true }
         case .released(let lock):
-            if let caller = callers.remove(lock)?.lease?.released() { answered.append(caller) }
+            if let caller = callers.remove(lock)?.lease?.recordRelease() { answered.append(caller) }
         case .detached(let lock, let isForgotten):
-            if isForgotten { callers.remove(lock)?.lease?.released()?.resume() }
+            if isForgotten { callers.remove(lock)?.lease?.recordRelease()?.resume() }
             detaching.removeValue(forKey: lock)?.answer(isForgotten)
         case .adminAnswered(let id, let answers):
             adminRequests.removeValue(forKey: id)?.answer(answers)
         }
     }
 
-    private func error(_ refusal: Refusal, _ resource: Resource) -> RedlockError {
+    private func error(_ refusal: Refusal, about resource: Resource) -> RedlockError {
         RedlockError(
             refusal.reason.code, refusal.message(on: resource), resource: resource, votes: votes(of: refusal))
     }

@@ -38,7 +38,7 @@ struct DriverCore {
     }
 
     /// Handles the inputs that came while the directives were carried out. Returns false if there are none.
-    mutating func goOn(_ clock: MonotonicClock, into directives: inout [Directive]) -> Bool {
+    mutating func handleRemaining(_ clock: MonotonicClock, into directives: inout [Directive]) -> Bool {
         directives.empty()
         guard !waiting.isEmpty else {
             isHandling = false
@@ -50,12 +50,12 @@ struct DriverCore {
     }
 
     /// Notes that the commands of all batches so far are written.
-    mutating func wrote(_ clock: MonotonicClock) {
+    mutating func recordWrite(_ clock: MonotonicClock) {
         defer { unwrittenSince = .distantFuture }
         guard unwrittenSince < .distantFuture, !clock.isManual, case let now = clock.now(),
             now - unwrittenSince >= Limits.lateWrite
         else { return }
-        engine.wroteLate(batchesSince: unwrittenSince, at: now)
+        engine.recordLateWrite(batchesSince: unwrittenSince, at: now)
     }
 
     private mutating func handle(_ clock: MonotonicClock, into directives: inout [Directive]) {

@@ -166,7 +166,7 @@ extension LeaseState {
 // MARK: - From the coordinator
 
 extension LeaseState {
-    func extended(until validUntil: Instant) {
+    func recordRenewal(until validUntil: Instant) {
         let callers = withLock { state in
             state.validUntil = max(state.validUntil, validUntil)
             return state.endDoubt()
@@ -174,23 +174,23 @@ extension LeaseState {
         for caller in callers { caller.resume() }
     }
 
-    func doubted(until validUntil: Instant, at now: Instant) {
+    func recordClockGain(until validUntil: Instant, at now: Instant) {
         withLock { state in
             if validUntil <= now { state.isDoubted = true } else { state.validUntil = validUntil }
         }
     }
 
-    func risk(_ isAtRisk: Bool) {
+    func setAtRisk(_ isAtRisk: Bool) {
         withLock { $0.isAtRisk = isAtRisk }
     }
 
     /// Passes on a request for a hand-over. Unless the holder listens for that, its body is cancelled as for a loss.
     func stepDown(_ reason: RedlockError) {
         let (requests, isLost) = withLock { ($0.storedWatchers?.stepDownRequests, $0.loss != nil) }
-        if let requests { requests.yield() } else if !isLost { lost(reason) }
+        if let requests { requests.yield() } else if !isLost { recordLoss(reason) }
     }
 
-    func lost(_ loss: RedlockError) {
+    func recordLoss(_ loss: RedlockError) {
         let (handlers, callers) = withLock { state in
             state.watchers().loss = loss
             return (state.takeLossHandlers(), state.endDoubt())
@@ -200,7 +200,7 @@ extension LeaseState {
     }
 
     /// Returns the first caller that waits for the release, and resumes the others.
-    func released() -> Suspension? {
+    func recordRelease() -> Suspension? {
         let (first, others, handlers) = withLock { state in
             state.isReleased = true
             state.releaseBegun = true

@@ -10,7 +10,7 @@ struct Granted: Sendable {
     let attempts: UInt32
     let mode: Mode
 
-    init(_ lock: LockID, _ grant: Grant, _ state: LeaseState) {
+    init(_ lock: LockID, grant: Grant, state: LeaseState) {
         (self.lock, self.state) = (lock, state)
         (fencingToken, attempts, mode) = (grant.fencingToken ?? 0, UInt32(grant.attempts), grant.mode)
     }
@@ -53,11 +53,11 @@ extension LockRequest {
     /// Returns the lease of a finished request, and the number of attempts that it took. Call it exactly once, because only a
     /// lease releases its lock.
     func takeLease<Held: Lease>(
-        _ type: Held.Type, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, _ driver: Driver
+        _ type: Held.Type, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, driver: Driver
     ) throws(RedlockError) -> (lease: Held, attempts: Int) {
         driver.callerContinues()
         let granted = try state.withLock { $0.outcome.take() }.get()
-        return (Held(granted, of: resource, ttl: ttl, from: redlock, driver), Int(granted.attempts))
+        return (Held(granted, of: resource, ttl: ttl, from: redlock, driver: driver), Int(granted.attempts))
     }
 }
 

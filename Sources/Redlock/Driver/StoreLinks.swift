@@ -28,7 +28,7 @@ package enum StoreLinks {
 
     /// The links of a client, whose credentials may change, and a second set for ``Directive/beginConfirmation(node:_:)``.
     static func make(
-        to addresses: [NodeAddress], loop: EventLoop, _ configuration: Redlock.Configuration, _ partition: Partition
+        to addresses: [NodeAddress], loop: EventLoop, configuration: Redlock.Configuration, partition: Partition
     ) -> ClientLinks {
         let knownServers = addresses.map { _ in KnownServers(loop: loop) }
         var keys = KeySpace(prefix: configuration.keyPrefixBytes, partition: partition)
@@ -72,7 +72,7 @@ package enum StoreLinks {
             default:
                 let knownServers = knownServers ?? addresses.map { _ in KnownServers(loop: loop) }
                 return RedisLinks(
-                    to: addresses, knownServers, identity: identity, keys: keys, for: purpose,
+                    to: addresses, knownServers: knownServers, identity: identity, keys: keys, for: purpose,
                     checksRecord: checksRecord)
             }
         }

@@ -36,7 +36,8 @@ package struct JobHolder<Held: Lease>: Sendable {
                 return .declined(reason)
             case .retry(let votes):
                 guard clock.now() < deadline else {
-                    throw error(.unavailable, "too few nodes could read and write the job's record", votes: votes)
+                    throw error(
+                        .unavailable, message: "too few nodes could read and write the job's record", votes: votes)
                 }
                 try WaitScope.check()
                 await pause()
@@ -58,7 +59,7 @@ package struct JobHolder<Held: Lease>: Sendable {
         if outcome == .succeeded, let votes {
             let message =
                 "the run has succeeded, but too few nodes have recorded that: another process may run it again"
-            failure = error(.notRemembered, message, votes: votes)
+            failure = error(.notRemembered, message: message, votes: votes)
         }
         report(attempt, error: failure)
         await lease.release()
@@ -85,7 +86,7 @@ package struct JobHolder<Held: Lease>: Sendable {
         await Pause(until: clock.now() + Self.retryInterval, isInterruptible: false).wait(on: lease.driver)
     }
 
-    private func error(_ code: RedlockError.Code, _ message: String, votes: [Vote]) -> RedlockError {
+    private func error(_ code: RedlockError.Code, message: String, votes: [Vote]) -> RedlockError {
         RedlockError(code, message, resource: lease.resource, votes: lease.driver.votes(votes))
     }
 }

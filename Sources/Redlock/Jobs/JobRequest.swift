@@ -21,7 +21,7 @@ package struct JobRequest: Sendable {
     ) throws(RedlockError) {
         func invalid(_ problem: String) -> RedlockError { RedlockError(.invalidArgument, problem, resource: resource) }
         key = try configuration.key(of: resource)
-        try configuration.checkTTL(ttl, resource)
+        try configuration.checkTTL(ttl, of: resource)
         if let problem = policy.problem { throw invalid(problem) }
         guard JobPolicy.timeLimits.contains(memory) else {
             throw invalid("the time to remember a run is \(memory); it must be from 1 second to 366 days")

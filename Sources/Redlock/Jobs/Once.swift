@@ -38,7 +38,7 @@ extension Redlock {
         var request = try JobRequest(
             resource.lockResource, run: run, ttl: ttl, memory: memory, policy: policy, configuration: configuration)
         var wait = self.wait(upTo: wait)
-        switch try await beginRun(&request, kind, &wait) {
+        switch try await beginRun(&request, kind: kind, wait: &wait) {
         case .begun(let attempt, let holder):
             return try await work(on: attempt, as: holder, timeLimit: policy.timeLimit, isolation: isolation, body)
                 .result.get()

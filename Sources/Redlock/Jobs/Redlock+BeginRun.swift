@@ -15,7 +15,7 @@ extension Redlock {
     /// Waits for the job's lock and for the pause after a failure, and begins an attempt if one is due.
     ///
     /// It looks for a stored success first, so that a run which is done does not wait for the lock.
-    package func beginRun<Held>(_ request: inout JobRequest, _ kind: LockKind<Held>, _ wait: inout Wait) async throws
+    package func beginRun<Held>(_ request: inout JobRequest, kind: LockKind<Held>, wait: inout Wait) async throws
         -> RunStart<Held>
     {
         guard kind.isExclusive else {
@@ -24,7 +24,7 @@ extension Redlock {
         }
         while await !hasSucceeded(request) {
             do {
-                let start: RunStart<Held> = try await decideUnderLock(&request, &wait)
+                let start: RunStart<Held> = try await decideUnderLock(&request, wait: &wait)
                 guard case .declined(.pausing(let milliseconds)) = start else { return start }
                 var event = Event(kind: .runDelayed)
                 event.resource = request.resource
@@ -39,7 +39,7 @@ extension Redlock {
         return .declined(.done)
     }
 
-    private func decideUnderLock<Held>(_ request: inout JobRequest, _ wait: inout Wait) async throws -> RunStart<Held> {
+    private func decideUnderLock<Held>(_ request: inout JobRequest, wait: inout Wait) async throws -> RunStart<Held> {
         while true {
             let lease = try await acquire(
                 request.resource, LockKind<Held>.job, ttl: request.ttl, &wait, renewal: .scoped)
@@ -53,7 +53,7 @@ extension Redlock {
             }
             if case .declined = start { await lease.release() }
             if let start { return start }
-            try await giveUp(lease, &wait)
+            try await giveUp(lease, wait: &wait)
         }
     }
 

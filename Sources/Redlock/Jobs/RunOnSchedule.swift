@@ -44,7 +44,7 @@ extension Redlock {
         request.rules.scheduledSince = start
         try await PacedTask.run(on: driver.loop.time, isolation: isolation) {
             while true {
-                if try await settleRun(&request, kind, isolation: isolation, body) {
+                if try await settleRun(&request, kind: kind, isolation: isolation, body) {
                     try await waitForRun(after: request)
                 }
                 request.rules.run = try timetable.run(at: driver.clock.wallMilliseconds).run
@@ -54,12 +54,14 @@ extension Redlock {
 
     /// Makes an attempt if one is due. Returns whether this process has nothing more to do for the run.
     private func settleRun<Held>(
-        _ request: inout JobRequest, _ kind: LockKind<Held>, isolation: isolated (any Actor)?,
+        _ request: inout JobRequest, kind: LockKind<Held>, isolation: isolated (any Actor)?,
         _ body: (JobRun<Held>) async throws -> Void
     ) async throws -> Bool {
         var wait = Wait.endless
         do {
-            guard case .begun(let attempt, let holder) = try await beginRun(&request, kind, &wait) else { return true }
+            guard case .begun(let attempt, let holder) = try await beginRun(&request, kind: kind, wait: &wait) else {
+                return true
+            }
             let end = await work(on: attempt, as: holder, timeLimit: request.timeLimit, isolation: isolation) { run in
                 PacedTask.current?.setInUserCode(true)
                 defer { PacedTask.current?.setInUserCode(false) }

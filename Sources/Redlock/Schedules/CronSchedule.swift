@@ -27,26 +27,29 @@ package struct CronSchedule: Hashable, Sendable {
                 "a schedule has five fields, not \(words.count): minute, hour, day, month and weekday, "
                     + "as in '0 3 * * *'")
         }
-        minutes = try Field(words[0], "minute", 0...59)
-        hours = try Field(words[1], "hour", 0...23)
-        days = try Field(words[2], "day", 1...31)
-        months = try Field(words[3], "month", 1...12, names: "jan feb mar apr may jun jul aug sep oct nov dec")
-        weekdays = try Field(words[4], "weekday", 0...7, names: "sun mon tue wed thu fri sat")
+        minutes = try Field(words[0], name: "minute", limits: 0...59)
+        hours = try Field(words[1], name: "hour", limits: 0...23)
+        days = try Field(words[2], name: "day", limits: 1...31)
+        months = try Field(
+            words[3], name: "month", limits: 1...12, names: "jan feb mar apr may jun jul aug sep oct nov dec")
+        weekdays = try Field(words[4], name: "weekday", limits: 0...7, names: "sun mon tue wed thu fri sat")
     }
 
     /// The due times around a time in milliseconds since 1970; nil if the job is never due, as on 30 February.
     package func times(at now: Int64, in zone: Zone) -> DueTimes? {
         let minute = now / 60_000
-        guard let last = search(from: minute, by: -1, zone), let next = search(from: minute + 1, by: 1, zone) else {
+        guard let last = search(from: minute, by: -1, zone: zone),
+            let next = search(from: minute + 1, by: 1, zone: zone)
+        else {
             return nil
         }
         return DueTimes(last: last * 60_000, next: next * 60_000)
     }
 
-    private func search(from start: Int64, by step: Int64, _ zone: Zone) -> Int64? {
+    private func search(from start: Int64, by step: Int64, zone: Zone) -> Int64? {
         var minute = start
         while minute >= 0, abs(minute - start) <= Self.longestGap * Self.minutesPerDay {
-            if isDue(at: minute, zone) { return minute }
+            if isDue(at: minute, zone: zone) { return minute }
             // No zone is a day away from UTC, so no due time is passed over.
             let isNear = (-2...2).contains { matches(day: minute / Self.minutesPerDay + $0) }
             minute += isNear ? step : step * Self.minutesPerDay
@@ -56,7 +59,7 @@ package struct CronSchedule: Hashable, Sendable {
 
     /// A job at a fixed time of day is due once when the clock changes: right after a change that skips its time, and only the
     /// first time in an hour that is repeated. Other jobs are due whenever the clock shows their time.
-    private func isDue(at minute: Int64, _ zone: Zone) -> Bool {
+    private func isDue(at minute: Int64, zone: Zone) -> Bool {
         let offset = zone(minute)
         guard !minutes.isStar, !hours.isStar else { return matches(minute + offset) }
         let skipped = max(offset - zone(minute - 1), 0)
@@ -87,12 +90,12 @@ extension CronSchedule {
         let isStar: Bool
         let isUnrestricted: Bool
 
-        init(_ text: Substring, _ name: String, _ limits: ClosedRange<Int>, names: String = "") throws(RedlockError) {
+        init(_ text: Substring, name: String, limits: ClosedRange<Int>, names: String = "") throws(RedlockError) {
             let items = String(text.map { $0 == "?" ? "*" : $0 }).split(separator: ",")
             isStar = items.first?.first == "*"
             isUnrestricted = items.contains("*") || items.contains("*/1")
             for item in items.isEmpty ? [text] : items {
-                guard let values = Self.values(item, limits, names.split(separator: " ")) else {
+                guard let values = Self.values(item, limits: limits, names: names.split(separator: " ")) else {
                     throw RedlockError(
                         .invalidArgument,
                         "the \(name) of the schedule must be from \(limits.lowerBound) to \(limits.upperBound), "
@@ -105,7 +108,7 @@ extension CronSchedule {
 
         func contains(_ value: Int64) -> Bool { bits >> value & 1 == 1 }
 
-        private static func values(_ item: Substring, _ limits: ClosedRange<Int>, _ names: [Substring])
+        private static func values(_ item: Substring, limits: ClosedRange<Int>, names: [Substring])
             -> StrideThrough<Int>?
         {
             let parts = item.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)

@@ -24,14 +24,16 @@ package struct Diagnosis: Sendable {
         let all = NodeSet(first: reports.count)
         self.lists = lists.isEmpty ? [all] : lists
         needed = Quorum(nodes: reports.count, lists: self.lists)
-        findings = reports.flatMap { NodeFindings.all($0, expected) }
+        findings = reports.flatMap { NodeFindings.all($0, expected: expected) }
         if let own = SetFindings.ownClock(reports, majority: Rules.quorum(of: reports.count)) {
             // Only this machine's clock is off, not the clocks of all nodes.
             findings.removeAll { $0.code == .clockOff }
             findings.append(own)
         }
         let away = Set(findings.filter(\.costsVote).flatMap(\.nodes))
-        if !away.isEmpty { findings += SetFindings.recovering(reports.filter { !away.contains($0.node) }, expected) }
+        if !away.isEmpty {
+            findings += SetFindings.recovering(reports.filter { !away.contains($0.node) }, expected: expected)
+        }
         let silent = Set(findings.filter(\.costsVote).flatMap(\.nodes))
         var counted: Set<String> = []
         // A server that does not report its run_id counts as a server of its own.
@@ -47,10 +49,10 @@ package struct Diagnosis: Sendable {
                 nodes: list.count, voting: list.intersection(votingNodes).count, quorum: Rules.quorum(of: list.count),
                 of: name)
         }
-        findings += SetFindings.locks(reports, expected, lists: lists)
-        findings += SetFindings.numbers(reports, expected, lists: self.lists)
+        findings += SetFindings.locks(reports, expected: expected, lists: lists)
+        findings += SetFindings.numbers(reports, expected: expected, lists: self.lists)
         findings += SetFindings.evenNumber(self.lists.last!.count)
-        findings += SetFindings.sameHost(reports, needed)
+        findings += SetFindings.sameHost(reports, quorum: needed)
     }
 
     private var votingNodes: NodeSet {

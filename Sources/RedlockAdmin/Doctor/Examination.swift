@@ -75,15 +75,18 @@ package final class Examination: Sendable {
         }
     }
 
-    private func ask(_ address: NodeAddress, _ parameters: Parameters, until deadline: Int64) -> Outcome {
+    private func ask(_ address: NodeAddress, parameters: Parameters, until deadline: Int64) -> Outcome {
         do throws(ProbeFailure) {
             guard address.store == .redis else {
-                var report = ServerReport(try Probe.ask(address, by: makeLinks, until: deadline), parameters)
+                var report = ServerReport(
+                    try Probe.ask(address, by: makeLinks, until: deadline), parameters: parameters)
                 report.remarks += Probe.checkSinglePrimary(of: address, by: makeLinks, until: deadline)
                 return .success(report)
             }
             return .success(
-                try Probe.ask(node: address, key: key, keySpaces, resources: resources, parameters, until: deadline))
+                try Probe.ask(
+                    node: address, key: key, keySpaces: keySpaces, resources: resources, parameters: parameters,
+                    until: deadline))
         } catch {
             return .failure(error)
         }
@@ -96,7 +99,7 @@ package final class Examination: Sendable {
         for index in asked {
             do throws(ThreadError) {
                 try startThread { [self, address = addresses[index]] in
-                    let outcome = ask(address, parameters, until: deadline)
+                    let outcome = ask(address, parameters: parameters, until: deadline)
                     busy.withLock { _ = $0.remove(index) }
                     answers.update { $0[index] = outcome }
                 }

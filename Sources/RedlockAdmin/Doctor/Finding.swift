@@ -61,7 +61,7 @@ package struct Finding: Hashable, Sendable {
     package var costsVote: Bool
 
     package init(
-        _ severity: Severity, _ code: Code, seen: String, risk: String, change: String, costsVote: Bool = false,
+        _ severity: Severity, code: Code, seen: String, risk: String, change: String, costsVote: Bool = false,
         nodes: [String] = []
     ) {
         self.severity = severity

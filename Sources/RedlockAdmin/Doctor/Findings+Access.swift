@@ -9,7 +9,7 @@ extension NodeFindings {
         case .withoutPassword:
             return [
                 Finding(
-                    .warning, .passwordNotNeeded, seen: "it accepts clients without a password",
+                    .warning, code: .passwordNotNeeded, seen: "it accepts clients without a password",
                     risk: "The password of the URL protects nothing. " + risk,
                     change:
                         "Disable the default user (`user default off`), or set a password for that user (`requirepass`)."
@@ -21,7 +21,7 @@ extension NodeFindings {
             guard host != NodeReport.thisMachine else { return [] }
             return [
                 Finding(
-                    .note, .noPassword, seen: "it requires no password", risk: risk,
+                    .note, code: .noPassword, seen: "it requires no password", risk: risk,
                     change:
                         "Create a user for the lock, and disable the default user (docs/operations/checklist.md#access)."
                 )

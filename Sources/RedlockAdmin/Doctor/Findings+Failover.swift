@@ -5,13 +5,13 @@ extension NodeFindings {
     static func failover(of topology: TopologyReport, replicas: Int64? = nil, expected: Expectations) -> Finding {
         guard replicas != 0 else {
             return Finding(
-                .warning, .noReplica, seen: "its primary has no replica",
+                .warning, code: .noReplica, seen: "its primary has no replica",
                 risk: "If the primary fails, there is no failover, and all locks stop.", change: "Attach a replica.")
         }
         let setting = topology.shards == nil ? "down-after-milliseconds" : "cluster-node-timeout"
         guard let detection = topology.detectionTime else {
             return Finding(
-                .note, .failoverTime, seen: "its failover time is unknown, because `\(setting)` cannot be read",
+                .note, code: .failoverTime, seen: "its failover time is unknown, because `\(setting)` cannot be read",
                 risk: "A lock with the default TTL of 30 s survives a failover of about 20 s.",
                 change: "If a failover takes longer, raise the TTL to one and a half times that.")
         }
@@ -21,11 +21,12 @@ extension NodeFindings {
         let seen = "a failover after a crash takes about \(duration.secondsText) (`\(setting)` is \(detection.text))"
         guard expected.ttl < ttl else {
             return Finding(
-                .note, .failoverTime, seen: seen, risk: "Locks with a TTL of \(ttl.secondsText) or more survive it.",
+                .note, code: .failoverTime, seen: seen,
+                risk: "Locks with a TTL of \(ttl.secondsText) or more survive it.",
                 change: "Nothing.")
         }
         return Finding(
-            .warning, .slowFailover, seen: seen,
+            .warning, code: .slowFailover, seen: seen,
             risk: "Holders with a TTL of \(expected.ttl.secondsText) lose their locks, and are stopped.",
             change:
                 "Use a TTL of \(ttl.secondsText) (--ttl \(ttl.secondsRoundedUp)s); a dead holder then blocks for that long. "

@@ -3,14 +3,14 @@ import RedlockIO
 
 extension NodeFindings {
     /// Only the disk keeps a crash from repeating a job, and without the quarantine from making two holders.
-    package static func persistence(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
+    package static func persistence(_ server: ServerReport, expected: Expectations) -> [Finding] {
         guard server.mode != .sentinel, !server.persistence.isDurable, server.notReady == nil else {
             return []
         }
         guard !expected.quarantines else {
             return [
                 Finding(
-                    .note, .forgetsRuns, seen: "it is not known to keep every write through a crash",
+                    .note, code: .forgetsRuns, seen: "it is not known to keep every write through a crash",
                     risk:
                         "Locks are safe, but a job's record can be lost. A run that has succeeded can then run again.",
                     change:
@@ -20,7 +20,7 @@ extension NodeFindings {
         }
         return [
             Finding(
-                .warning, .notDurable,
+                .warning, code: .notDurable,
                 seen: "it is not known to keep every write, and the quarantine is off",
                 risk:
                     "After a restart, it grants locks that other clients still hold, and a job that has succeeded can run again.",
@@ -31,7 +31,7 @@ extension NodeFindings {
     }
 
     /// What clients conclude from the node's record, and what they cannot see.
-    package static func quarantine(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
+    package static func quarantine(_ server: ServerReport, expected: Expectations) -> [Finding] {
         // For a server that cannot be a node of a lock, another finding gives the reason.
         guard expected.quarantines, server.isReplica != true, server.mode != .sentinel else {
             return []
@@ -39,7 +39,7 @@ extension NodeFindings {
         if let permission = server.missingPermission {
             return [
                 Finding(
-                    .problem, .unidentified, seen: "this user cannot detect its restarts and failovers",
+                    .problem, code: .unidentified, seen: "this user cannot detect its restarts and failovers",
                     risk: "Clients refuse it.", change: "Add \(permission) to the user's ACL.", costsVote: true)
             ]
         }
@@ -48,7 +48,7 @@ extension NodeFindings {
             let left = server.quarantineLeft.secondsText
             findings.append(
                 Finding(
-                    .note, .inQuarantine,
+                    .note, code: .inQuarantine,
                     seen: quarantine.reason == .dataLoss(.firstUse)
                         ? "it is new, or has restarted without data"
                         : "it may have lost locks in a failover, a restart or a restore",
@@ -60,7 +60,7 @@ extension NodeFindings {
         if let hidden = server.hidden {
             findings.append(
                 Finding(
-                    .unknown, .unidentified,
+                    .unknown, code: .unidentified,
                     seen: "it does not show everything that the quarantine needs (\(hidden))",
                     risk:
                         "Without run_id and role, clients do not notice a failover or a restart that keeps the record and loses locks. "
@@ -81,16 +81,16 @@ extension NodeFindings {
         case ("noeviction", _): return nil
         case (nil, _):
             return Finding(
-                .unknown, .evictionUnknown, seen: "it does not show whether it evicts keys when memory is full",
+                .unknown, code: .evictionUnknown, seen: "it does not show whether it evicts keys when memory is full",
                 risk: risk,
                 change: "Check in the service's settings that the eviction policy is `noeviction`.")
         case (let policy?, 0):
             return Finding(
-                .note, .wouldEvict, seen: "its eviction policy is \(policy), but maxmemory is not set",
+                .note, code: .wouldEvict, seen: "its eviction policy is \(policy), but maxmemory is not set",
                 risk: "If maxmemory is ever set, locks may be deleted while they are held.", change: change)
         case (let policy?, let limit):
             return Finding(
-                .warning, .evicts,
+                .warning, code: .evicts,
                 seen: "it evicts keys when memory is full (\(policy), at \(limit?.bytes ?? "an unknown limit"))",
                 risk: risk,
                 change: change)
@@ -106,7 +106,7 @@ extension NodeFindings {
         if let evicted = memory.evictedKeys, evicted > 0 {
             findings.append(
                 Finding(
-                    .warning, .evicted,
+                    .warning, code: .evicted,
                     seen:
                         "it has evicted \(evicted == 1 ? "a key" : "\(evicted) keys") since the start, because "
                         + "memory was full",
@@ -120,7 +120,7 @@ extension NodeFindings {
         {
             findings.append(
                 Finding(
-                    .warning, .memoryNearlyFull,
+                    .warning, code: .memoryNearlyFull,
                     seen: "it uses \((Double(used) / Double(limit)).percent) of its "
                         + "\(limit.bytes)",
                     risk:
@@ -150,7 +150,7 @@ extension NodeFindings {
             }
         return [
             Finding(
-                .problem, .refusesWrites, seen: "it refuses to set a key (\(refusal))",
+                .problem, code: .refusesWrites, seen: "it refuses to set a key (\(refusal))",
                 risk:
                     "Its vote does not count until it accepts keys again.",
                 change: change,

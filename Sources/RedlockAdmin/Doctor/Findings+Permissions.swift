@@ -2,7 +2,7 @@ import RedlockCore
 
 extension NodeFindings {
     /// The permissions on the node that the user of the URL lacks.
-    package static func permissions(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
+    package static func permissions(_ server: ServerReport, expected: Expectations) -> [Finding] {
         // A Sentinel lacks most commands. The finding about its kind covers that.
         guard server.mode != .sentinel else { return [] }
         var findings: [Finding] = []
@@ -16,25 +16,25 @@ extension NodeFindings {
         if !needed.isEmpty {
             findings.append(
                 Finding(
-                    .problem, .permissionsMissing, seen: "its user may not \(uses(of: needed))",
+                    .problem, code: .permissionsMissing, seen: "its user may not \(uses(of: needed))",
                     risk: needed[0].loss,
                     change: grant(needed), costsVote: true))
         }
         for group in grouped(refused(.feature) + refused(.optional)) {
             findings.append(
                 Finding(
-                    group[0].need == .optional ? .note : .warning, .permissionsWanted,
+                    group[0].need == .optional ? .note : .warning, code: .permissionsWanted,
                     seen: "its user may not \(uses(of: group))",
                     risk: group[0].loss, change: grant(group)))
         }
         if missing.contains(where: { if case .otherNames = $0.verdict { true } else { false } }) {
-            findings.append(otherNames(missing, expected))
+            findings.append(otherNames(missing, expected: expected))
         }
         return findings
     }
 
     private static func otherNames(
-        _ missing: [(permission: Permission, verdict: PermissionVerdict)], _ expected: Expectations
+        _ missing: [(permission: Permission, verdict: PermissionVerdict)], expected: Expectations
     ) -> Finding {
         let isOfKeys = missing.contains { permission, verdict in
             if case .otherNames = verdict { permission.need == .vote } else { false }
@@ -42,18 +42,18 @@ extension NodeFindings {
         let names = isOfKeys ? "the key '\(expected.key)'" : "the channel '\(Channel.prefix)\(expected.key)'"
         guard expected.knowsPrefix else {
             return Finding(
-                .unknown, .otherNames,
+                .unknown, code: .otherNames,
                 seen: "its user may not use \(names), a name that this check made up",
                 risk: "This does not show whether it may use the names of your locks.",
                 change: "Give the prefix of your locks' names: --key-prefix lock:")
         }
         return isOfKeys
             ? Finding(
-                .problem, .otherNames, seen: "its user may not use \(names)",
+                .problem, code: .otherNames, seen: "its user may not use \(names)",
                 risk: "Its vote does not count for locks with this prefix.",
                 change: "Grant the keys, `~PREFIX*`, and their channels, `&redlock:PREFIX*`.", costsVote: true)
             : Finding(
-                .warning, .otherNames, seen: "its user may not use \(names)",
+                .warning, code: .otherNames, seen: "its user may not use \(names)",
                 risk: "A release does not wake waiting clients: they retry about once a second.",
                 change: "Grant the channels: `&redlock:PREFIX*`.")
     }

@@ -6,9 +6,9 @@ extension NodeFindings {
     private static let noVote = "Its vote does not count."
 
     /// The reason why a node cannot be asked.
-    package static func unreachable(_ failure: ProbeFailure, _ expected: Expectations) -> Finding {
+    package static func unreachable(_ failure: ProbeFailure, expected: Expectations) -> Finding {
         func finding(_ code: Finding.Code, _ seen: String, _ change: String, _ risk: String = noVote) -> Finding {
-            Finding(.problem, code, seen: seen, risk: risk, change: change, costsVote: true)
+            Finding(.problem, code: code, seen: seen, risk: risk, change: change, costsVote: true)
         }
         let time = expected.timeout.text
         switch failure {

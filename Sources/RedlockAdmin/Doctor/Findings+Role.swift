@@ -3,12 +3,12 @@ import RedlockRedis
 
 extension NodeFindings {
     /// The kind of server. A lock needs a primary.
-    package static func role(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
+    package static func role(_ server: ServerReport, expected: Expectations) -> [Finding] {
         switch server.mode {
         case .sentinel:
             return [
                 Finding(
-                    .problem, .sentinel, seen: "it is a Sentinel, not a server",
+                    .problem, code: .sentinel, seen: "it is a Sentinel, not a server",
                     risk: "It stores no keys, so its vote does not count.",
                     change:
                         "Name all Sentinels and the primary in one URL: redis+sentinel://a:26379,b:26379,c:26379/NAME",
@@ -19,7 +19,7 @@ extension NodeFindings {
         if server.isReplica == true {
             return [
                 Finding(
-                    .problem, .replica, seen: "it is a replica",
+                    .problem, code: .replica, seen: "it is a replica",
                     risk: "It refuses writes (READONLY).",
                     change: "Give the address of the primary.", costsVote: true)
             ]
@@ -29,7 +29,7 @@ extension NodeFindings {
         guard expected.quarantines else {
             return [
                 Finding(
-                    .warning, .hasReplicas, seen: seen,
+                    .warning, code: .hasReplicas, seen: seen,
                     risk: "With the quarantine off, a promoted replica grants locks that are still held.",
                     change: "Leave the quarantine on.")
             ]
@@ -37,7 +37,7 @@ extension NodeFindings {
         guard !server.needsReplicas, server.topology == nil else { return [] }
         return [
             Finding(
-                .note, .hasReplicas, seen: seen,
+                .note, code: .hasReplicas, seen: seen,
                 risk:
                     "Its failover time is unknown; the default TTL survives about 20 s. After a failover, clients with a stale "
                     + "DNS entry may go on locking on the old primary.",
@@ -50,7 +50,7 @@ extension NodeFindings {
     }
 
     /// The servers behind Sentinels or a cluster, and what a failover costs.
-    package static func topology(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
+    package static func topology(_ server: ServerReport, expected: Expectations) -> [Finding] {
         guard let topology = server.topology else { return [] }
         let entries = topology.primaries.map { "\($0.server)\($0.tag.isEmpty ? "" : " (keys begin with \($0.tag))")" }
         let kind = topology.shards.map { "a cluster of \($0) \($0 == 1 ? "shard" : "shards")" } ?? "a set of Sentinels"
@@ -58,7 +58,7 @@ extension NodeFindings {
         let event = topology.shards == nil ? "a failover" : "a failover or a move of the hash slot"
         var findings = [
             Finding(
-                .note, .topology, seen: "it is \(kind), with the locks on \(entries.joined(separator: ", "))",
+                .note, code: .topology, seen: "it is \(kind), with the locks on \(entries.joined(separator: ", "))",
                 risk: expected.quarantines
                     ? "After \(event), requests wait for \(times.request.secondsText), and jobs for \(times.job.secondsText)."
                     : "With the quarantine off, \(event) can give a lock two holders.",
@@ -69,7 +69,7 @@ extension NodeFindings {
         if topology.silentSentinels > 0 {
             findings.append(
                 Finding(
-                    .warning, .partlyDown,
+                    .warning, code: .partlyDown,
                     seen: "\(topology.silentSentinels) of its Sentinels cannot be reached by the others",
                     risk: "Without half of the Sentinels, no client can connect, and no failover is possible.",
                     change: "Start the missing Sentinels."))
@@ -77,7 +77,8 @@ extension NodeFindings {
         if !topology.missing.isEmpty {
             findings.append(
                 Finding(
-                    .warning, .partlyDown, seen: "the partitions \(topology.missing) have no primary that answers",
+                    .warning, code: .partlyDown,
+                    seen: "the partitions \(topology.missing) have no primary that answers",
                     risk: "Their locks are neither granted nor renewed.",
                     change: "Check their shards: redis-cli --cluster check"))
         }
@@ -90,7 +91,7 @@ extension NodeFindings {
         else { return [] }
         return [
             Finding(
-                .warning, .oldVersion, seen: "it is \(version.text)",
+                .warning, code: .oldVersion, seen: "it is \(version.text)",
                 risk:
                     "It is older than the versions that the lock is tested with, and has no "
                     + "users with separate permissions.",
@@ -106,7 +107,7 @@ extension NodeFindings {
     private static func finding(_ notReady: NodeFactsReader.NotReady) -> Finding {
         func finding(_ code: Finding.Code, _ seen: String, _ change: String) -> Finding {
             Finding(
-                .problem, code, seen: seen, risk: "Its vote does not count during that time.",
+                .problem, code: code, seen: seen, risk: "Its vote does not count during that time.",
                 change: change,
                 costsVote: true)
         }

@@ -11,14 +11,14 @@ extension NodeFindings {
         guard left > .zero else {
             return [
                 Finding(
-                    .problem, .tlsExpired,
+                    .problem, code: .tlsExpired,
                     seen: "the certificate of '\(subject)' expired \((Nanoseconds.zero - left).text) ago",
                     risk: "Only clients that accept any certificate connect.", change: change)
             ]
         }
         return [
             Finding(
-                .warning, .tlsExpires, seen: "the certificate of '\(subject)' expires in \(left.text)",
+                .warning, code: .tlsExpires, seen: "the certificate of '\(subject)' expires in \(left.text)",
                 risk: "After that, clients that verify it cannot connect.", change: change)
         ]
     }
@@ -28,7 +28,7 @@ extension NodeFindings {
         guard let port = server.security?.plainPort else { return [] }
         return [
             Finding(
-                .note, .plainPort, seen: "it takes connections without TLS too, on port \(port)",
+                .note, code: .plainPort, seen: "it takes connections without TLS too, on port \(port)",
                 risk: "A client with a redis:// URL sends the password in clear text.",
                 change: "Set `port 0` when no client needs the plain port any more.")
         ]
@@ -38,7 +38,7 @@ extension NodeFindings {
     static func tls(_ failure: TLSFailure) -> Finding {
         func finding(_ code: Finding.Code, _ change: String) -> Finding {
             Finding(
-                .problem, code, seen: "there is no TLS connection (\(failure.description))",
+                .problem, code: code, seen: "there is no TLS connection (\(failure.description))",
                 risk: "Its vote does not count.", change: change, costsVote: true)
         }
         switch failure.kind {

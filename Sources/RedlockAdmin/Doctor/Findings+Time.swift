@@ -1,13 +1,13 @@
 import RedlockCore
 
 extension NodeFindings {
-    package static func speed(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
+    package static func speed(_ server: ServerReport, expected: Expectations) -> [Finding] {
         var findings: [Finding] = []
         let (trip, timeout) = (server.roundTrip, expected.nodeTimeout)
         if trip.median >= timeout {
             findings.append(
                 Finding(
-                    .problem, .slowForTimeout,
+                    .problem, code: .slowForTimeout,
                     seen: "a round trip takes \(trip.median.text), and the node timeout is \(timeout.text)",
                     risk: "Its votes arrive too late to count.",
                     change: "Raise --node-timeout (`nodeTimeout`), or use a node that is closer or less busy.",
@@ -15,7 +15,7 @@ extension NodeFindings {
         } else if trip.longest >= timeout || trip.median * Expectations.roundTripsPerTimeout > timeout {
             findings.append(
                 Finding(
-                    .warning, .slow,
+                    .warning, code: .slow,
                     seen: "a round trip takes \(trip.median.text), \(trip.longest.text) at worst; "
                         + "the node timeout is \(timeout.text)",
                     risk: "Under load, its votes may arrive too late to count.",
@@ -26,7 +26,7 @@ extension NodeFindings {
             let span = loop.isRecent ? "now" : "on average since the start"
             findings.append(
                 Finding(
-                    .warning, .busy,
+                    .warning, code: .busy,
                     seen:
                         "its event loop is busy for \(loop.share.percent) of the "
                         + "time, \(span)",
@@ -47,7 +47,7 @@ extension NodeFindings {
         if clock.atLeast > limit {
             return [
                 Finding(
-                    .warning, .clockOff,
+                    .warning, code: .clockOff,
                     seen: "its clock is \(Nanoseconds(abs(clock.offset.count)).text) "
                         + "\(clock.offset < .zero ? "behind" : "ahead of") ours (± \(clock.uncertainty.text))",
                     risk:
@@ -62,7 +62,7 @@ extension NodeFindings {
         guard clock.uncertainty > limit else { return [] }
         return [
             Finding(
-                .note, .clockUnclear,
+                .note, code: .clockUnclear,
                 seen: "its clock cannot be compared with ours more precisely than "
                     + "± \(clock.uncertainty.text)",
                 risk: "A wrong clock would not be noticed.", change: "Run the doctor on a machine that is closer.")

@@ -3,26 +3,28 @@ import RedlockIO
 
 /// The findings about one node. Each topic is a function of the report, and topics do not depend on each other.
 package enum NodeFindings {
-    package static func all(_ report: NodeReport, _ expected: Expectations) -> [Finding] {
+    package static func all(_ report: NodeReport, expected: Expectations) -> [Finding] {
         var findings: [Finding]
         switch report.outcome {
         case .failure(let failure):
-            findings = [unreachable(failure, expected)]
+            findings = [unreachable(failure, expected: expected)]
         case .success(let server) where server.store != .redis:
-            findings = store(server, expected)
+            findings = store(server, expected: expected)
         case .success(let server):
             findings =
-                role(server, expected) + topology(server, expected) + version(server) + readiness(server)
-                + persistence(server, expected)
-                + quarantine(server, expected) + memory(server) + writing(server) + speed(server, expected)
+                role(server, expected: expected) + topology(server, expected: expected) + version(server)
+                + readiness(server)
+                + persistence(server, expected: expected)
+                + quarantine(server, expected: expected) + memory(server) + writing(server)
+                + speed(server, expected: expected)
                 + clock(server)
-                + permissions(server, expected) + access(server, host: report.host) + certificates(server)
+                + permissions(server, expected: expected) + access(server, host: report.host) + certificates(server)
                 + plainPort(server)
         }
         if !report.ignoredOptions.isEmpty {
             findings.append(
                 Finding(
-                    .note, .ignoredOptions,
+                    .note, code: .ignoredOptions,
                     seen: "these options of its URL are ignored: \(report.ignoredOptions.enumeration)",
                     risk: "They are meant for other clients.", change: "Nothing. `redlock help urls` lists ours."))
         }

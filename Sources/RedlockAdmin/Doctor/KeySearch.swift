@@ -114,16 +114,16 @@ package struct KeySearch: Sendable {
         var result = NodeResult()
         var stepDeadline: Int64 { BootClock.nanoseconds + stepTimeout.count }
         do throws(ProbeFailure) {
-            let (locations, missing) = try Location.all(of: address, keySpaces, until: stepDeadline)
+            let (locations, missing) = try Location.all(of: address, keySpaces: keySpaces, until: stepDeadline)
             if !missing.isEmpty { result.failure = "the partitions \(missing) have no primary that answers" }
             for location in locations {
-                var connection = try Probe.connect(location.server, stepDeadline, expecting: .keys)
-                try Probe.signIn(location.server, &connection)
+                var connection = try Probe.connect(location.server, until: stepDeadline, expecting: .keys)
+                try Probe.signIn(location.server, connection: &connection)
                 let tag = location.keys.tag
                 var scan = KeyScan(prefix: tag + prefix, keysPerStep: Self.keysPerStep)
                 while scan.cursor != nil, BootClock.nanoseconds < deadline {
                     connection.deadline = stepDeadline
-                    switch scan.read(try Probe.ask([scan.question], &connection)[0]) {
+                    switch scan.read(try Probe.ask([scan.question], connection: &connection)[0]) {
                     case .success(let keys): add(keys, after: tag, to: &result)
                     case .failure(let failure): result.failure = failure.reason
                     }
@@ -131,14 +131,14 @@ package struct KeySearch: Sendable {
                 if scan.cursor != nil { result.failure = timedOut }
                 // A key that does not exist is redirected while its slot is being moved.
                 let absent = ["GET"].words + [location.keys.record + ":absent".utf8]
-                if location.keys.isOnCluster, try Probe.ask([absent], &connection)[0].showsCluster {
+                if location.keys.isOnCluster, try Probe.ask([absent], connection: &connection)[0].showsCluster {
                     result.failure = "its hash slot is being moved"
                 }
             }
         } catch {
             var expected = Expectations()
             expected.timeout = stepTimeout
-            result.failure = NodeFindings.unreachable(error, expected).seen
+            result.failure = NodeFindings.unreachable(error, expected: expected).seen
         }
         return result
     }

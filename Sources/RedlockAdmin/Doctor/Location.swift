@@ -13,7 +13,7 @@ package struct Location: Sendable {
     ///
     /// - Parameter deadline: A time on ``BootClock``.
     /// - Returns: At least one location, and the numbers of the partitions that have none.
-    static func all(of node: NodeAddress, _ keySpaces: [KeySpace], until deadline: Int64) throws(ProbeFailure)
+    static func all(of node: NodeAddress, keySpaces: [KeySpace], until deadline: Int64) throws(ProbeFailure)
         -> (found: [Location], missing: [Int])
     {
         var (found, missing, failure): ([Location], [Int], ProbeFailure?) = ([], [], nil)
@@ -21,7 +21,7 @@ package struct Location: Sendable {
             // A shard that hangs must leave time for the others.
             let end = keySpaces.count == 1 ? deadline : (BootClock.nanoseconds + deadline) / 2
             do {
-                found.append(try Location(of: node, keys, until: end))
+                found.append(try Location(of: node, keys: keys, until: end))
             } catch {
                 missing.append(keys.partition.index)
                 failure = failure ?? error
@@ -31,10 +31,12 @@ package struct Location: Sendable {
         return (found, missing)
     }
 
-    private init(of node: NodeAddress, _ keys: KeySpace, until deadline: Int64) throws(ProbeFailure) {
+    private init(of node: NodeAddress, keys: KeySpace, until deadline: Int64) throws(ProbeFailure) {
         let link: BlockingLink
         do {
-            link = try BlockingLink { RedisLinks(to: [node], [KnownServers(loop: $0)], keys: keys, for: .reading) }
+            link = try BlockingLink {
+                RedisLinks(to: [node], knownServers: [KnownServers(loop: $0)], keys: keys, for: .reading)
+            }
         } catch {
             throw .connection(.noDescriptor(error.description))
         }
@@ -69,7 +71,7 @@ package struct TopologyReport: Sendable {
     package init() {}
 
     /// Nil for a single server. It blocks.
-    init?(of node: NodeAddress, _ locations: [Location], until deadline: Int64) {
+    init?(of node: NodeAddress, locations: [Location], until deadline: Int64) {
         guard let servers = locations[0].servers else { return nil }
         primaries = locations.map { ($0.server.description, String(decoding: $0.keys.tag, as: UTF8.self)) }
         shards = servers.shards
@@ -79,12 +81,13 @@ package struct TopologyReport: Sendable {
                 "down-after-milliseconds", [["SENTINEL", "MASTER", name], ["SENTINEL", "CKQUORUM", name]]
             )
         }
-        guard var connection = try? Probe.connect(servers.informant, deadline, expecting: .keys) else { return }
+        guard var connection = try? Probe.connect(servers.informant, until: deadline, expecting: .keys) else { return }
         // A Sentinel may need no password.
-        try? Probe.signIn(servers.informant, &connection)
-        guard let replies = try? Probe.ask(questions.map(\.words), &connection), case .list(let words) = replies[0]
+        try? Probe.signIn(servers.informant, connection: &connection)
+        guard let replies = try? Probe.ask(questions.map(\.words), connection: &connection),
+            case .list(let words) = replies[0]
         else { return }
-        detectionTime = NodeFactsReader.setting(setting, words).flatMap { Int64($0) }.map {
+        detectionTime = NodeFactsReader.setting(setting, words: words).flatMap { Int64($0) }.map {
             Nanoseconds(clampingMilliseconds: $0)
         }
         // The reply is `OK 2 usable Sentinels…`, or `NOQUORUM 1 usable Sentinels…`.

@@ -55,16 +55,17 @@ package struct NumberRemoval: Sendable {
     ) -> Report {
         var report = Report()
         do throws(ProbeFailure) {
-            let (locations, missing) = try Location.all(of: address, keySpaces, until: deadline)
+            let (locations, missing) = try Location.all(of: address, keySpaces: keySpaces, until: deadline)
             if !missing.isEmpty { report.failure = "the partitions \(missing) have no primary that answers" }
             for location in locations where report.failure == nil {
-                var connection = try Probe.connect(location.server, deadline, expecting: .keys)
-                try Probe.signIn(location.server, &connection)
+                var connection = try Probe.connect(location.server, until: deadline, expecting: .keys)
+                try Probe.signIn(location.server, connection: &connection)
                 var scan = KeyScan(prefix: [], suffix: Command.counterSuffix, keysPerStep: Self.keysPerStep)
                 while scan.cursor != nil, report.failure == nil {
                     connection.deadline = deadline
-                    switch scan.read(try Probe.ask([scan.question], &connection)[0]) {
-                    case .success(let page): try forget(page, of: location.keys, &connection, &report)
+                    switch scan.read(try Probe.ask([scan.question], connection: &connection)[0]) {
+                    case .success(let page):
+                        try forget(page, of: location.keys, connection: &connection, report: &report)
                     case .failure(let failure): report.failure = failure.reason
                     }
                     progress(report)
@@ -74,7 +75,7 @@ package struct NumberRemoval: Sendable {
                 }
             }
         } catch {
-            report.failure = NodeFindings.unreachable(error, Expectations()).seen
+            report.failure = NodeFindings.unreachable(error, expected: Expectations()).seen
         }
         return report
     }
@@ -90,12 +91,13 @@ package struct NumberRemoval: Sendable {
     }
 
     private func forget(
-        _ page: [[UInt8]], of keys: KeySpace, _ connection: inout BlockingConnection, _ report: inout Report
+        _ page: [[UInt8]], of keys: KeySpace, connection: inout BlockingConnection, report: inout Report
     ) throws(ProbeFailure) {
         let names = [keys.lowWaterMark] + page.filter { Self.isCounter($0, of: keys) }
         let arguments = [String(cutoff), String(age.count / 1_000), isDry ? "1" : "0"]
         let reply = try Probe.ask(
-            [["EVAL", Script.forgetNumbers.source, String(names.count)].words + names + arguments.words], &connection)[
+            [["EVAL", Script.forgetNumbers.source, String(names.count)].words + names + arguments.words],
+            connection: &connection)[
                 0]
         guard case .list(let elements) = reply, elements.count == 5, case .text(let text) = elements[0],
             let lowWaterMark = Int64(text)

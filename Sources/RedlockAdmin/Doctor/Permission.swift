@@ -29,39 +29,54 @@ package struct Permission: Hashable, Sendable {
 
     /// All permissions except `+select`, which only a URL with a database needs. Signing in tries that one.
     package static let all = [
-        Permission("+ping", .optional, "ping the node", "Each connection adds an entry to ACL LOG.", ["PING"]),
         Permission(
-            "+client|setname", .optional, "name a connection",
-            "CLIENT LIST does not say whose connections it has. Each connection adds an entry to ACL LOG.",
-            ["CLIENT", "SETNAME", "redlock-doctor"]),
+            "+ping", need: .optional, use: "ping the node", loss: "Each connection adds an entry to ACL LOG.",
+            trial: ["PING"]),
         Permission(
-            "+info", .feature, "ask for the server's state",
-            "Clients cannot detect restarts and failovers.", ["INFO", "server"]),
+            "+client|setname", need: .optional, use: "name a connection",
+            loss: "CLIENT LIST does not say whose connections it has. Each connection adds an entry to ACL LOG.",
+            trial: ["CLIENT", "SETNAME", "redlock-doctor"]),
         Permission(
-            "+time", .feature, "read the clock",
-            "If the clock jumps and ends locks early, clients do not notice. Clients share no quarantine. Waiters can starve, and readers and permits fail.",
-            ["TIME"]),
+            "+info", need: .feature, use: "ask for the server's state",
+            loss: "Clients cannot detect restarts and failovers.", trial: ["INFO", "server"]),
+        Permission(
+            "+time", need: .feature, use: "read the clock",
+            loss:
+                "If the clock jumps and ends locks early, clients do not notice. Clients share no quarantine. Waiters can starve, and readers and permits fail.",
+            trial: ["TIME"]),
         // With XX, the command sets nothing.
-        Permission("+set", .vote, "acquire", failedVote, ["SET", key, "doctor", "XX", "PX", "1"]),
-        Permission("+get", .vote, "check a lock's owner", failedVote, ["GET", key]),
-        Permission("+del", .vote, "release", failedVote, ["DEL", key]),
-        Permission("+pttl", .vote, "read a lock's remaining time", failedVote, ["PTTL", key]),
-        Permission("+pexpire", .vote, "renew", failedVote, ["PEXPIRE", key, "1"]),
-        Permission("+mget", .optional, "check the owners of many locks at once", oneByOne, ["MGET", key]),
-        Permission("+exists", .optional, "look for the wait queues of many locks at once", oneByOne, ["EXISTS", key]),
-        Permission("+eval", .vote, "send a new script", failedVote, ["EVAL", script, "1", key]),
-        Permission("+evalsha", .vote, "run a script by its digest", failedVote, ["EVALSHA", scriptDigest, "1", key]),
         Permission(
-            "+@sortedset", .feature, "keep the wait queues, and the readers and holders of permits",
-            "Clients get locks in no order and can starve, and readers and permits fail.", ["ZCARD", key]),
-        Permission("+publish", .feature, "notify a waiter", byTheClock, ["PUBLISH", channel, "0"]),
+            "+set", need: .vote, use: "acquire", loss: failedVote, trial: ["SET", key, "doctor", "XX", "PX", "1"]),
+        Permission("+get", need: .vote, use: "check a lock's owner", loss: failedVote, trial: ["GET", key]),
+        Permission("+del", need: .vote, use: "release", loss: failedVote, trial: ["DEL", key]),
+        Permission("+pttl", need: .vote, use: "read a lock's remaining time", loss: failedVote, trial: ["PTTL", key]),
+        Permission("+pexpire", need: .vote, use: "renew", loss: failedVote, trial: ["PEXPIRE", key, "1"]),
         Permission(
-            "+pubsub|numsub", .optional, "ask whether clients wait",
-            "The status of a lock does not count them.",
-            ["PUBSUB", "NUMSUB", channel]),
+            "+mget", need: .optional, use: "check the owners of many locks at once", loss: oneByOne,
+            trial: ["MGET", key]),
+        Permission(
+            "+exists", need: .optional, use: "look for the wait queues of many locks at once", loss: oneByOne,
+            trial: ["EXISTS", key]),
+        Permission(
+            "+eval", need: .vote, use: "send a new script", loss: failedVote, trial: ["EVAL", script, "1", key]),
+        Permission(
+            "+evalsha", need: .vote, use: "run a script by its digest", loss: failedVote,
+            trial: ["EVALSHA", scriptDigest, "1", key]),
+        Permission(
+            "+@sortedset", need: .feature, use: "keep the wait queues, and the readers and holders of permits",
+            loss: "Clients get locks in no order and can starve, and readers and permits fail.", trial: ["ZCARD", key]),
+        Permission(
+            "+publish", need: .feature, use: "notify a waiter", loss: byTheClock, trial: ["PUBLISH", channel, "0"]),
+        Permission(
+            "+pubsub|numsub", need: .optional, use: "ask whether clients wait",
+            loss: "The status of a lock does not count them.",
+            trial: ["PUBSUB", "NUMSUB", channel]),
         // Subscribing must come last: between the next two commands, the server refuses other commands.
-        Permission("+subscribe", .feature, "subscribe to releases", byTheClock, ["SUBSCRIBE", channel]),
-        Permission("+unsubscribe", .feature, "unsubscribe from them", byTheClock, ["UNSUBSCRIBE", channel]),
+        Permission(
+            "+subscribe", need: .feature, use: "subscribe to releases", loss: byTheClock, trial: ["SUBSCRIBE", channel]),
+        Permission(
+            "+unsubscribe", need: .feature, use: "unsubscribe from them", loss: byTheClock,
+            trial: ["UNSUBSCRIBE", channel]),
     ]
 
     private static let script = "return 0"
@@ -73,7 +88,7 @@ package struct Permission: Hashable, Sendable {
     private static let byTheClock =
         "A release does not wake waiting clients: they retry about once a second."
 
-    private init(_ rule: String, _ need: Need, _ use: String, _ loss: String, _ trial: [String]) {
+    private init(_ rule: String, need: Need, use: String, loss: String, trial: [String]) {
         self.rule = rule
         self.need = need
         self.use = use

@@ -12,24 +12,26 @@ enum Probe {
 
     /// Asks the primary of a node. Of several partitions, it returns the answers of one in quarantine, or else of the first.
     static func ask(
-        node: NodeAddress, key: [UInt8], _ keySpaces: [KeySpace], resources: [[UInt8]], _ parameters: Parameters,
+        node: NodeAddress, key: [UInt8], keySpaces: [KeySpace], resources: [[UInt8]], parameters: Parameters,
         until deadline: Int64
     ) throws(ProbeFailure) -> ServerReport {
         if node.topology == .single {
             let answers = try ask(node, key: key, keys: keySpaces[0], resources: resources, until: deadline)
-            guard answers.facts.contains(where: \.showsCluster) else { return ServerReport(answers, parameters) }
+            guard answers.facts.contains(where: \.showsCluster) else {
+                return ServerReport(answers, parameters: parameters)
+            }
         }
-        let (locations, missing) = try Location.all(of: node, keySpaces, until: deadline)
+        let (locations, missing) = try Location.all(of: node, keySpaces: keySpaces, until: deadline)
         var reports: [ServerReport] = []
         for location in locations {
             let tag = location.keys.tag
             let answers = try ask(
                 location.server, key: tag + key, keys: location.keys, resources: resources.map { tag + $0 },
                 until: deadline)
-            reports.append(ServerReport(answers, parameters))
+            reports.append(ServerReport(answers, parameters: parameters))
         }
         var report = reports.first { $0.quarantine != nil } ?? reports[0]
-        report.topology = TopologyReport(of: node, locations, until: deadline)
+        report.topology = TopologyReport(of: node, locations: locations, until: deadline)
         report.topology?.missing = missing
         return report
     }
@@ -46,9 +48,9 @@ enum Probe {
         do throws(ProbeFailure) {
             return try askAll(address, key: key, keys: keys, resources: resources, until: deadline - reserve)
         } catch {
-            if isUnexpectedEnd(error), speaksTLS(address, deadline) { throw .speaksTLS }
+            if isUnexpectedEnd(error), speaksTLS(address, until: deadline) { throw .speaksTLS }
             if error == .connection(.answerTimedOut), address.tls != nil, address.speaksPlainRedis(until: deadline) {
-                throw .connection(.tls(TLSFailure(.plainServer, "the server does not speak TLS")))
+                throw .connection(.tls(TLSFailure(.plainServer, description: "the server does not speak TLS")))
             }
             throw error
         }
@@ -62,36 +64,36 @@ enum Probe {
         }
     }
 
-    private static func speaksTLS(_ address: NodeAddress, _ deadline: Int64) -> Bool {
+    private static func speaksTLS(_ address: NodeAddress, until deadline: Int64) -> Bool {
         address.tls == nil && address.speaksTLS(until: min(deadline, BootClock.nanoseconds + detectionLimit))
     }
 
     private static func askAll(
         _ address: NodeAddress, key: [UInt8], keys: KeySpace, resources: [[UInt8]], until deadline: Int64
     ) throws(ProbeFailure) -> NodeAnswers {
-        var connection = try connect(address, deadline)
-        try signIn(address, &connection)
+        var connection = try connect(address, until: deadline)
+        try signIn(address, connection: &connection)
         let facts: [Reply]
         do {
-            facts = try ask(NodeFactsReader.handshake(recordKey: keys.record), &connection)
+            facts = try ask(NodeFactsReader.handshake(recordKey: keys.record), connection: &connection)
         } catch {
             if case .connection(.ended) = error { throw .limitedProxy }
             throw error
         }
-        let info = try ask(NodeAnswers.questions, &connection)
+        let info = try ask(NodeAnswers.questions, connection: &connection)
         let answeredAt = now
         var samples: [NodeAnswers.ClockSample] = []
         for _ in 0..<clockSamples {
             let wall = WallClock.microseconds
             let sentAt = now
-            let reply = try ask([["TIME"]], &connection)[0]
+            let reply = try ask([["TIME"]], connection: &connection)[0]
             samples.append(.init(sentAt: wall, roundTrip: now - sentAt, answer: Answer([reply], to: .clock)))
         }
         let counters = resources.map { Command.counterKey(of: $0) } + [keys.lowWaterMark]
-        let numbers = resources.isEmpty ? [] : try ask(counters.map { ["GET"].words + [$0] }, &connection)
+        let numbers = resources.isEmpty ? [] : try ask(counters.map { ["GET"].words + [$0] }, connection: &connection)
         let questions = resources.flatMap(CommandFormatter.questions)
-        let locks = questions.isEmpty ? [] : try ask(questions, &connection)
-        let permissions = try ask(Permission.all.map { $0.trial(on: key) }, &connection)
+        let locks = questions.isEmpty ? [] : try ask(questions, connection: &connection)
+        let permissions = try ask(Permission.all.map { $0.trial(on: key) }, connection: &connection)
         var answers = NodeAnswers(
             answeredAt: answeredAt, facts: facts, info: info, permissions: permissions, clock: samples,
             hasPassword: address.password != nil,
@@ -99,7 +101,9 @@ enum Probe {
         answers.numbers = numbers
         answers.locks = locks
         answers.tls = connection.tls
-        if answers.tls != nil { answers.plainPort = try ask([NodeAnswers.plainPortQuestion], &connection)[0] }
+        if answers.tls != nil {
+            answers.plainPort = try ask([NodeAnswers.plainPortQuestion], connection: &connection)[0]
+        }
         return answers
     }
 
@@ -107,16 +111,18 @@ enum Probe {
     /// PING.
     private static func askAsStranger(_ address: NodeAddress, key: [UInt8], until deadline: Int64) -> Reply? {
         do throws(ProbeFailure) {
-            var connection = try connect(address, deadline)
-            let pong = try ask([["PING"]], &connection)[0]
+            var connection = try connect(address, until: deadline)
+            let pong = try ask([["PING"]], connection: &connection)[0]
             if case .error = pong { return pong }
-            return try ask([[[UInt8]("DEL".utf8), key]], &connection)[0]
+            return try ask([[[UInt8]("DEL".utf8), key]], connection: &connection)[0]
         } catch {
             return nil
         }
     }
 
-    static func connect(_ address: NodeAddress, _ deadline: Int64, expecting content: ReplyReader.Content = .answers)
+    static func connect(
+        _ address: NodeAddress, until deadline: Int64, expecting content: ReplyReader.Content = .answers
+    )
         throws(ProbeFailure) -> BlockingConnection
     {
         do throws(BlockingConnection.Failure) {
@@ -127,13 +133,13 @@ enum Probe {
     }
 
     private static func ask(
-        _ commands: [[String]], _ connection: inout BlockingConnection
+        _ commands: [[String]], connection: inout BlockingConnection
     ) throws(ProbeFailure) -> [Reply] {
-        try ask(commands.map { words in words.map { [UInt8]($0.utf8) } }, &connection)
+        try ask(commands.map { words in words.map { [UInt8]($0.utf8) } }, connection: &connection)
     }
 
     static func ask(
-        _ commands: [[[UInt8]]], _ connection: inout BlockingConnection
+        _ commands: [[[UInt8]]], connection: inout BlockingConnection
     ) throws(ProbeFailure) -> [Reply] {
         do throws(BlockingConnection.Failure) {
             return try connection.ask(commands)
@@ -143,10 +149,10 @@ enum Probe {
     }
 
     static func signIn(
-        _ address: NodeAddress, _ connection: inout BlockingConnection
+        _ address: NodeAddress, connection: inout BlockingConnection
     ) throws(ProbeFailure) {
         if let password = address.password, let words = address.signIn {
-            if case .error(let text) = try ask([words], &connection)[0] {
+            if case .error(let text) = try ask([words], connection: &connection)[0] {
                 // Leave out the server's text, because it may quote the AUTH command.
                 throw Reply.error(text).turnsAway
                     ? .turnedAway(text)
@@ -155,10 +161,10 @@ enum Probe {
             }
         }
         if address.database != 0 {
-            let reply = try ask([["SELECT", String(address.database)]], &connection)[0]
+            let reply = try ask([["SELECT", String(address.database)]], connection: &connection)[0]
             if case .error(let text) = reply { throw Reply.error(text).turnsAway ? .turnedAway(text) : .database(text) }
         }
-        if case .error(let text) = try ask([["PING"]], &connection)[0] {
+        if case .error(let text) = try ask([["PING"]], connection: &connection)[0] {
             if Reply.error(text).turnsAway { throw .turnedAway(text) }
             if text.hasPrefix("NOAUTH") { throw .signIn(text) }
         }

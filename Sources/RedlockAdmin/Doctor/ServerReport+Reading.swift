@@ -5,7 +5,7 @@ import RedlockRedis
 
 extension ServerReport {
     /// - Parameter parameters: The parameters of the lock's clients.
-    package init(_ answers: NodeAnswers, _ parameters: Parameters) {
+    package init(_ answers: NodeAnswers, parameters: Parameters) {
         self.init()
         var info = InfoText("")
         // The fourth reply is the record, which anybody may have written.
@@ -30,7 +30,7 @@ extension ServerReport {
             return if case .key(let report) = answer { report } else { nil }
         }
         security = Security(answers)
-        shakeHands(answers, parameters)
+        shakeHands(answers, parameters: parameters)
     }
 
     private mutating func read(_ info: InfoText) {
@@ -54,18 +54,18 @@ extension ServerReport {
         lowWaterMark = StoredNumber(last)
     }
 
-    private mutating func shakeHands(_ answers: NodeAnswers, _ parameters: Parameters) {
+    private mutating func shakeHands(_ answers: NodeAnswers, parameters: Parameters) {
         do throws(NodeFactsReader.NotReady) {
             guard case .server(let facts) = try NodeFactsReader.handshake(answers.facts) else { return }
-            check(facts, at: answers.answeredAt, parameters)
+            check(facts, at: answers.answeredAt, parameters: parameters)
         } catch {
             notReady = error
         }
     }
 
     /// Decides what a client would decide that connected now.
-    mutating func check(_ facts: NodeFacts, at now: Instant, _ parameters: Parameters) {
-        quarantine = Quarantine.atFirstSight(of: facts, at: now, parameters)
+    mutating func check(_ facts: NodeFacts, at now: Instant, parameters: Parameters) {
+        quarantine = Quarantine.atFirstSight(of: facts, at: now, parameters: parameters)
         if let quarantine { quarantineLeft = quarantine.until - now }
         (hidden, hasRecord) = (facts.hidden, facts.ownRecord != nil)
         missingPermission = facts.missingPermission
@@ -125,7 +125,7 @@ extension ServerReport.Security {
         timesLeft = peer.chain.map { .seconds(min(max($0.end - now, -Self.longestTime), Self.longestTime)) }
         self.peer = peer
         guard case .list(let words)? = answers.plainPort else { return }
-        plainPort = NodeFactsReader.setting("port", words).flatMap { Int64($0) }.flatMap { $0 > 0 ? $0 : nil }
+        plainPort = NodeFactsReader.setting("port", words: words).flatMap { Int64($0) }.flatMap { $0 > 0 ? $0 : nil }
     }
 }
 
@@ -134,8 +134,8 @@ extension ServerReport.Persistence {
         keepsLog = info["aof_enabled"].map { $0 == "1" }
         lastWriteFailed = info["aof_last_write_status"].map { $0 != "ok" } ?? false
         guard case .list(let words) = settings else { return }
-        fsync = NodeFactsReader.setting("appendfsync", words).map { InfoText.printable($0) }
-        pausesOnRewrite = NodeFactsReader.setting("no-appendfsync-on-rewrite", words) == "yes"
+        fsync = NodeFactsReader.setting("appendfsync", words: words).map { InfoText.printable($0) }
+        pausesOnRewrite = NodeFactsReader.setting("no-appendfsync-on-rewrite", words: words) == "yes"
     }
 }
 

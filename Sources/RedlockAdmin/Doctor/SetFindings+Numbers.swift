@@ -8,25 +8,26 @@ import RedlockPlatform
 // is too low repeats a token. Only a grant of the lock gives one that is safe.
 
 extension SetFindings {
-    static func numbers(_ reports: [NodeReport], _ expected: Expectations, lists: [NodeSet]) -> [Finding] {
-        expected.resources.indices.flatMap { numbers(of: $0, reports, expected, lists) }
-            + lowWaterMarks(reports, expected, lists)
+    static func numbers(_ reports: [NodeReport], expected: Expectations, lists: [NodeSet]) -> [Finding] {
+        expected.resources.indices.flatMap { numbers(of: $0, reports: reports, expected: expected, lists: lists) }
+            + lowWaterMarks(reports, expected: expected, lists: lists)
     }
 
     private static let procedure =
         "Do not delete it. Follow docs/operations/maintenance.md#correcting-a-fencing-counter"
 
     private static func numbers(
-        of index: Int, _ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet]
+        of index: Int, reports: [NodeReport], expected: Expectations, lists: [NodeSet]
     ) -> [Finding] {
         let key = Command.counterKey(of: expected.resources[index])
-        let plausible = highestPlausible(among: reports, lists) { $0.height(index) }
+        let plausible = highestPlausible(among: reports, lists: lists) { $0.height(index) }
         return reports.compactMap { report in
             guard let stored = report.server?.number(index) else { return nil }
-            if case .refused(let text) = stored { return refused(key.printable, text, report.node) }
+            if case .refused(let text) = stored { return refused(key.printable, text: text, node: report.node) }
             guard let fault = stored.fault(above: plausible) else { return nil }
             return Finding(
-                .problem, .badNumber, seen: "the fencing counter of '\(expected.resources[index].printable)' \(fault)",
+                .problem, code: .badNumber,
+                seen: "the fencing counter of '\(expected.resources[index].printable)' \(fault)",
                 risk: "With fencing, its vote for this lock fails.",
                 change:
                     "\(procedure) Its key is:\n\(key.shellWord)",
@@ -34,20 +35,22 @@ extension SetFindings {
         }
     }
 
-    private static func lowWaterMarks(_ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet])
+    private static func lowWaterMarks(_ reports: [NodeReport], expected: Expectations, lists: [NodeSet])
         -> [Finding]
     {
-        let amongLowWaterMarks = highestPlausible(among: reports, lists) { $0.lowWaterMark?.value }
+        let amongLowWaterMarks = highestPlausible(among: reports, lists: lists) { $0.lowWaterMark?.value }
         return reports.compactMap { report in
             guard let stored = report.server?.lowWaterMark else { return nil }
-            if case .refused(let text) = stored { return refused(Command.lowWaterMarkKey, text, report.node) }
+            if case .refused(let text) = stored {
+                return refused(Command.lowWaterMarkKey, text: text, node: report.node)
+            }
             // Where the low-water mark stands for a number, clients compare it with the numbers of the other nodes.
             let plausible = expected.resources.indices.filter { report.server?.number($0) == .missing }
-                .map { index in highestPlausible(among: reports, lists) { $0.height(index) } }
+                .map { index in highestPlausible(among: reports, lists: lists) { $0.height(index) } }
                 .reduce(amongLowWaterMarks, min)
             guard let fault = stored.fault(above: plausible) else { return nil }
             return Finding(
-                .problem, .badLowWaterMark, seen: "the low-water mark of the fencing counters \(fault)",
+                .problem, code: .badLowWaterMark, seen: "the low-water mark of the fencing counters \(fault)",
                 risk: "With fencing, its votes for locks without a number fail.",
                 change: "\(procedure)", nodes: [report.node])
         }
@@ -57,7 +60,7 @@ extension SetFindings {
     ///
     /// - Parameter number: Nil if the server has shown none.
     private static func highestPlausible(
-        among reports: [NodeReport], _ lists: [NodeSet], number: (ServerReport) -> Int64?
+        among reports: [NodeReport], lists: [NodeSet], number: (ServerReport) -> Int64?
     ) -> Int64 {
         lists.reduce(0) { highest, list in
             let stored = list.compactMap { reports[$0].server.flatMap(number) }.filter {
@@ -70,9 +73,9 @@ extension SetFindings {
         }
     }
 
-    private static func refused(_ key: String, _ text: String, _ node: String) -> Finding {
+    private static func refused(_ key: String, text: String, node: String) -> Finding {
         Finding(
-            .warning, .numberDenied, seen: "'\(key)' cannot be read: \(text)",
+            .warning, code: .numberDenied, seen: "'\(key)' cannot be read: \(text)",
             risk: "With fencing, votes that need it fail.",
             change: text.hasPrefix("NOPERM")
                 ? "Grant the key ~\(key) to its user. docs/operations/checklist.md has the whole rule."

@@ -11,7 +11,7 @@ enum SetFindings {
             let seen =
                 isRedis ? "the same server (run_id \(runID.prefix(8))…)" : "one server, or members of one cluster"
             return Finding(
-                .problem, .sameServer, seen: "they are \(seen)",
+                .problem, code: .sameServer, seen: "they are \(seen)",
                 risk:
                     "Its failure costs \(nodes.count) votes at once. In one database, only one of them can grant a lock.",
                 change: "Use a separate server for each node, each on its own machine.", nodes: nodes)
@@ -19,7 +19,7 @@ enum SetFindings {
     }
 
     /// Finds nodes on a common host whose failure would cost the quorum.
-    static func sameHost(_ reports: [NodeReport], _ quorum: Quorum) -> [Finding] {
+    static func sameHost(_ reports: [NodeReport], quorum: Quorum) -> [Finding] {
         func isNeeded(_ host: String) -> Bool {
             let others = reports.indices.filter { reports[$0].host != host }
             return !quorum.isMet(by: others.reduce(into: NodeSet()) { $0.insert($1) })
@@ -27,7 +27,7 @@ enum SetFindings {
         return groups(reports, by: \.host).filter { isNeeded($0.key) }.map { host, nodes in
             let all = nodes.count == reports.count ? "all" : "\(nodes.count) of \(reports.count)"
             return Finding(
-                .note, .sameHost, seen: "\(all) nodes are on one host (\(host))",
+                .note, code: .sameHost, seen: "\(all) nodes are on one host (\(host))",
                 risk: "If the host fails, nobody can acquire a lock.",
                 change: "Fine for a trial. In production, use machines that do not fail together.")
         }
@@ -37,17 +37,17 @@ enum SetFindings {
         guard count.isMultiple(of: 2) else { return [] }
         return [
             Finding(
-                .note, .evenNumber, seen: "the number of nodes is even (\(count))",
+                .note, code: .evenNumber, seen: "the number of nodes is even (\(count))",
                 risk: "\(count) nodes tolerate no more failures than \(count - 1).",
                 change: "Remove one or add one: docs/operations/maintenance.md#changing-the-list-of-nodes")
         ]
     }
 
     /// The nodes whose grants do not count while another node has no vote.
-    static func recovering(_ reports: [NodeReport], _ expected: Expectations) -> [Finding] {
+    static func recovering(_ reports: [NodeReport], expected: Expectations) -> [Finding] {
         reports.filter { $0.server?.quarantine != nil }.map { report in
             var finding = Finding(
-                .problem, .recovering,
+                .problem, code: .recovering,
                 seen: "it is new or has lost data recently, and another node has no vote",
                 risk: "For \(expected.quarantineTimes.recovery.secondsText) after the first client has connected, "
                     + "its grant counts only if all nodes grant. Holders can still renew.",
@@ -64,7 +64,7 @@ enum SetFindings {
         if voting < quorum {
             return [
                 Finding(
-                    .problem, .noQuorum,
+                    .problem, code: .noQuorum,
                     seen: nodes == 1
                         ? "the only node\(list) is unusable"
                         : "\(voting == 0 ? "none" : "only \(voting)") of \(nodes) nodes\(list) can vote; a quorum is \(quorum)",
@@ -76,7 +76,7 @@ enum SetFindings {
         guard nodes > 1 else {
             return [
                 Finding(
-                    .note, .noSpare, seen: "there is only one node\(list)",
+                    .note, code: .noSpare, seen: "there is only one node\(list)",
                     risk:
                         "While it is down, nobody can acquire a lock. Holders with the default TTL survive about 20 s of that.",
                     change: "For more availability, use three or five nodes.")
@@ -85,7 +85,7 @@ enum SetFindings {
         let down = nodes - voting
         return [
             Finding(
-                .warning, .noSpare,
+                .warning, code: .noSpare,
                 seen: down > 0 ? "\(down) of \(nodes) nodes\(list) cannot vote" : "both nodes\(list) are needed",
                 risk: "The next failure stops all locks.",
                 change: down > 0 ? "Fix the problems above." : "For more availability, use three or five nodes.")
@@ -104,7 +104,7 @@ enum SetFindings {
         }
         guard agree.count >= majority else { return nil }
         return Finding(
-            .warning, .ownClockOff,
+            .warning, code: .ownClockOff,
             seen: "this machine's clock is \(Nanoseconds(abs(median.count)).text) "
                 + "\(median < .zero ? "ahead of" : "behind") the clocks of \(agree.count) nodes",
             risk: "Locks do not depend on it, but fencing counters start from it, and logs cannot be compared.",

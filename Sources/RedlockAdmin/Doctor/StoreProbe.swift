@@ -81,14 +81,14 @@ extension Probe {
 
 extension ServerReport {
     /// - Parameter parameters: The parameters of the lock's clients.
-    init(_ answers: StoreAnswers, _ parameters: Parameters) {
+    init(_ answers: StoreAnswers, parameters: Parameters) {
         self.init()
         store = answers.store
         version = Version(product: answers.store.name)
         roundTrip = RoundTrip(answers.clock)
         clock = ClockOffset(answers.clock)
         guard case .server(let facts) = answers.handshake else { return }
-        check(facts, at: answers.answeredAt, parameters)
+        check(facts, at: answers.answeredAt, parameters: parameters)
         runID = facts.name?.excerpt()
         remarks = facts.remarks
         isReplica = facts.isReplica
@@ -97,21 +97,21 @@ extension ServerReport {
 
 extension NodeFindings {
     /// The findings about a node of another store than Redis.
-    static func store(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
+    static func store(_ server: ServerReport, expected: Expectations) -> [Finding] {
         var findings: [Finding] = []
         if server.isReplica == true {
             findings.append(
                 Finding(
-                    .problem, .replica, seen: "it is a replica",
+                    .problem, code: .replica, seen: "it is a replica",
                     risk: "It takes no writes, so its vote does not count.",
                     change: "Give the address of the primary.",
                     costsVote: true))
         }
         findings += server.remarks.map {
             Finding(
-                $0.costsVote ? .problem : .warning, .storeRemark, seen: $0.seen, risk: $0.risk, change: $0.change,
+                $0.costsVote ? .problem : .warning, code: .storeRemark, seen: $0.seen, risk: $0.risk, change: $0.change,
                 costsVote: $0.costsVote)
         }
-        return findings + quarantine(server, expected) + speed(server, expected) + clock(server)
+        return findings + quarantine(server, expected: expected) + speed(server, expected: expected) + clock(server)
     }
 }

@@ -58,9 +58,11 @@ package struct Quorum: Hashable, Sendable {
 
     /// Whether any one of these nodes may fail and the others still make a quorum. Also true if a list has no node to
     /// spare at all.
-    func hasSpare(among nodes: NodeSet) -> Bool { hasSpare(in: share, nodes) && hasSpare(in: other, nodes) }
+    func hasSpare(among nodes: NodeSet) -> Bool {
+        hasSpare(in: share, nodes: nodes) && hasSpare(in: other, nodes: nodes)
+    }
 
-    private func hasSpare(in share: Share, _ nodes: NodeSet) -> Bool {
+    private func hasSpare(in share: Share, nodes: NodeSet) -> Bool {
         share.count(nodes) > share.needed || share.nodes.count <= share.needed
     }
 

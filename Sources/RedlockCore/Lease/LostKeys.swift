@@ -41,7 +41,7 @@ struct LostKeys: Sendable {
             early = time
         }
         guard isPresentSomewhere else { return }
-        for node in goneFrom { effects.nodes.distrust(node, keyGoneEarlyBy: early, &effects.batch) }
+        for node in goneFrom { effects.nodes.distrust(node, keyGoneEarlyBy: early, into: &effects.batch) }
         goneFrom = NodeSet()
     }
 
@@ -51,7 +51,7 @@ struct LostKeys: Sendable {
         guard machine.isAcquiring, attempt.nodesWithKey.count > 1 else { return }
         let keys = ConfirmedKeys(of: attempt, ttl: machine.terms.ttl, wonAt: attempt.askedAt)
         if case .gone(let early) = finding(in: vote, from: node, keys: keys, effects: effects) {
-            effects.nodes.distrust(node, keyGoneEarlyBy: early, &effects.batch)
+            effects.nodes.distrust(node, keyGoneEarlyBy: early, into: &effects.batch)
         }
     }
 }

@@ -26,7 +26,7 @@ struct Reclaim {
         let wouldStillExist = key.timeLeft(at: effects.context) != nil
         let keepsOthersOut = effects.nodes.keepsOut(lock.request.workload, on: node, at: effects.context)
         isAllowed = isCertain && wouldStillExist && keepsOthersOut
-        quarantine = effects.nodes.lastQuarantine(of: node, for: lock.request.workload, effects.policy)
+        quarantine = effects.nodes.lastQuarantine(of: node, for: lock.request.workload, policy: effects.policy)
     }
 
     /// What to do with the node's vote on a renewal.

@@ -26,7 +26,7 @@ struct Backlog: Sendable {
     func hasAttempt(_ index: Int) -> Bool { attempts.contains(index) }
 
     /// Whether a new attempt or renewal must wait. It never passes those that wait already.
-    func mustWait(_ nodes: borrowing Nodes, _ policy: Policy) -> Bool {
+    func mustWait(_ nodes: borrowing Nodes, policy: Policy) -> Bool {
         !isEmpty || !nodes.hasCapacity(policy, waitsForStalled: false)
     }
 
@@ -37,7 +37,7 @@ struct Backlog: Sendable {
 
     /// Lets an attempt wait until the deadline of its request. Returns false, and ends the wait of a new request, if the attempts ahead
     /// of it will take longer.
-    mutating func addAttempt(of lock: inout LockSession, _ nodes: borrowing Nodes, at context: borrowing Context)
+    mutating func addAttempt(of lock: inout LockSession, nodes: borrowing Nodes, at context: borrowing Context)
         -> Bool
     {
         let now = context.now
@@ -54,7 +54,7 @@ struct Backlog: Sendable {
         return true
     }
 
-    mutating func addRenewal(of lock: borrowing LockSession, _ policy: Policy) {
+    mutating func addRenewal(of lock: borrowing LockSession, policy: Policy) {
         renewals.set(Int(lock.id.index), to: lock.machine.lease.lossInstant(policy))
     }
 

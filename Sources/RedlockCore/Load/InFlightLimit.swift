@@ -21,12 +21,12 @@ struct InFlightLimit: Sendable {
     ///
     /// An answer is prompt if queueing took less than a quarter of the time that the distance leaves. After the last
     /// doubling, queueing takes half of it.
-    mutating func answered(after delay: Nanoseconds, timeout: Nanoseconds) {
+    mutating func recordAnswer(after delay: Nanoseconds, timeout: Nanoseconds) {
         fastest = min(fastest, delay)
         if delay - fastest < (timeout - fastest) / 4, size < limits.upperBound { size += 1 }
     }
 
-    mutating func stalled() { size = max(size / 2, limits.lowerBound) }
+    mutating func recordStall() { size = max(size / 2, limits.lowerBound) }
 
     /// Starts again, because the next connection may lead to another server.
     mutating func reset() { self = InFlightLimit(limits) }

@@ -37,7 +37,7 @@ struct CommandsInFlight: Sendable {
     mutating func takeAnswered(at context: borrowing Context) -> PendingCommand {
         let oldest = all.removeFirst()
         if limit.isUsed(by: all.count + 1) {
-            limit.answered(after: context.now - oldest.sentAt, timeout: context.parameters.nodeTimeout)
+            limit.recordAnswer(after: context.now - oldest.sentAt, timeout: context.parameters.nodeTimeout)
         }
         timedOut = max(timedOut - 1, 0)
         lastAnswerAt = context.now
@@ -46,7 +46,7 @@ struct CommandsInFlight: Sendable {
 
     /// Returns the command whose ``nextTimeout`` has come.
     mutating func timeOutNext() -> PendingCommand {
-        if !isStalled { limit.stalled() }
+        if !isStalled { limit.recordStall() }
         timedOut += 1
         return all[timedOut - 1]
     }

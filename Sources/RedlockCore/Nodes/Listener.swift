@@ -47,7 +47,7 @@ extension Listener {
         case giveUp(ConnectionID)
     }
 
-    func onTimer(at now: Instant) -> TimerStep? {
+    func handleTimer(at now: Instant) -> TimerStep? {
         switch phase {
         case .connecting(let connection, let deadline) where deadline <= now: .giveUp(connection)
         case .backingOff(let until) where until <= now: .connect
@@ -61,7 +61,7 @@ extension Listener {
     }
 
     /// Notes that the connection is made; false if it is not the one that was being dialled.
-    mutating func connected(_ connection: ConnectionID, at now: Instant) -> Bool {
+    mutating func recordConnection(_ connection: ConnectionID, at now: Instant) -> Bool {
         guard case .connecting(connection, _) = phase else { return false }
         phase = .ready(connection)
         connectedAt = now
@@ -70,22 +70,22 @@ extension Listener {
     }
 
     /// Notes that a subscription was sent for this contention.
-    mutating func subscribed(for contention: ContentionID) {
+    mutating func recordSubscription(for contention: ContentionID) {
         precondition(isReady, "a subscription needs a connection")
         unanswered.append(contention)
     }
 
     /// Notes that the oldest subscription was answered.
-    mutating func answered() -> ContentionID? { unanswered.popFirst() }
+    mutating func takeAnswered() -> ContentionID? { unanswered.popFirst() }
 
-    mutating func refused() -> ContentionID? {
+    mutating func takeRefused() -> ContentionID? {
         precondition(isReady, "a refusal comes over a connection")
         isDenied = true
-        return answered()
+        return takeAnswered()
     }
 
     /// Notes that the connection ended, or was never made.
-    mutating func disconnected(at context: inout Context) {
+    mutating func backOff(at context: inout Context) {
         precondition(connection != nil, "a subscription connection ends once")
         unanswered = Deque()
         forgetFailures(at: context.now)

@@ -316,7 +316,7 @@ extension NodeSession {
     private mutating func observe(_ facts: NodeFacts, isHandshake: Bool, askedAt: Instant, in batch: inout Batch)
         -> Command?
     {
-        let recordChange = trust.observe(facts, isHandshake: isHandshake, askedAt: askedAt, &batch)
+        let recordChange = trust.observe(facts, isHandshake: isHandshake, askedAt: askedAt, into: &batch)
         if trust.confirmation.hasEvidence { recentReleases.watchEnd = nil }
         return recordChange
     }

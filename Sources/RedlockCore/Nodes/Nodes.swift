@@ -18,12 +18,12 @@ struct Nodes: Sendable {
         /// All subscriptions on it have ended.
         case deaf
         case subscription(ContentionID?, isConfirmed: Bool)
-        case heard(Channel.Message, ResourceKey)
+        case received(Channel.Message, ResourceKey)
     }
 
     /// Work that waits until the news before it has been followed up.
     private enum Pending: Sendable {
-        case news(News)
+        case event(News)
         case unanswered(PendingCommand, Vote.Failure)
         case listen
     }
@@ -61,19 +61,19 @@ struct Nodes: Sendable {
     mutating func nextNews(_ batch: inout Batch) -> (node: Int, News)? {
         while let (node, work) = pending.popFirst() {
             switch work {
-            case .news(let news):
+            case .event(let news):
                 return (node, news)
             case .unanswered(let entry, let failure):
-                batch.endPart(of: entry.broadcast, node)
+                batch.endPart(of: entry.broadcast, on: node)
                 return (node, .failed(entry.purpose, failure))
             case .listen:
-                listen(node, &batch)
+                listen(node, into: &batch)
             }
         }
         return nil
     }
 
-    private mutating func post(_ news: News, of node: Int) { pending.append((node, .news(news))) }
+    private mutating func post(_ news: News, of node: Int) { pending.append((node, .event(news))) }
 }
 
 // MARK: - Trust
@@ -91,26 +91,26 @@ extension Nodes {
     /// Whether the node's quarantine still keeps such requests out, from clients with this one's settings and a fast clock.
     func keepsOut(_ workload: Workload, on node: Int, at context: borrowing Context) -> Bool {
         let loss = sessions[node].trust.memory.sharedLoss
-        let end = loss.quarantineEnd(for: workload, context.policy)
+        let end = loss.quarantineEnd(for: workload, policy: context.policy)
         return context.now + context.policy.drift(of: end - loss.noticedAt) < end
     }
 
-    func quarantine(of node: Int, for workload: Workload, at now: Instant, _ policy: Policy) -> Quarantine? {
-        sessions[node].trust.quarantine(for: workload, at: now, policy)
+    func quarantine(of node: Int, for workload: Workload, at now: Instant, policy: Policy) -> Quarantine? {
+        sessions[node].trust.quarantine(for: workload, at: now, policy: policy)
     }
 
     /// The quarantine after the node's last loss of data. It may be over.
-    func lastQuarantine(of node: Int, for workload: Workload, _ policy: Policy) -> Quarantine {
-        sessions[node].trust.memory.quarantine(for: workload, policy)
+    func lastQuarantine(of node: Int, for workload: Workload, policy: Policy) -> Quarantine {
+        sessions[node].trust.memory.quarantine(for: workload, policy: policy)
     }
 
     /// The recovery after the node's last loss of data. It may be over.
-    func recovery(of node: Int, _ policy: Policy) -> Quarantine {
+    func recovery(of node: Int, policy: Policy) -> Quarantine {
         sessions[node].trust.memory.recovery(policy)
     }
 
     /// Whose grants win an attempt that begins at this instant.
-    func grantQuorum(at instant: Instant, _ policy: Policy) -> GrantQuorum {
+    func grantQuorum(at instant: Instant, policy: Policy) -> GrantQuorum {
         guard instant < recoveryEnd else { return GrantQuorum(majority: policy.quorum, voters: all) }
         let recovering = all.filter { instant < sessions[$0].trust.memory.recoveryEnd(policy) }
         return GrantQuorum(majority: policy.quorum, voters: distinct, recovering: recovering)
@@ -124,7 +124,7 @@ extension Nodes {
     /// When an attempt can win again, after reconnects, quarantines and recoveries. It is now if one can, or if no end is in sight.
     func interruptionEnd(for workload: Workload, at context: borrowing Context) -> Instant {
         func canWin(at instant: Instant) -> Bool {
-            grantQuorum(at: instant, context.policy).isMet(by: granting(workload, by: instant, at: context))
+            grantQuorum(at: instant, policy: context.policy).isMet(by: granting(workload, by: instant, at: context))
         }
         guard !canWin(at: context.now) else { return context.now }
         let changes = sessions.flatMap {
@@ -145,7 +145,7 @@ extension Nodes {
 
     /// What the nodes' clocks read at this instant, as the time since 1970; nil if all readings are much older. It is the median, so that
     /// one wrong clock does not matter.
-    mutating func wallClock(at instant: Instant, _ batch: inout Batch) -> Nanoseconds? {
+    mutating func wallClock(at instant: Instant, into batch: inout Batch) -> Nanoseconds? {
         // A watched clock is read along with the votes anyway, whenever a sample is due.
         if !batch.context.parameters.watchesClocks { sampleClocks(&batch) }
         let offsets = all.compactMap { sessions[$0].trust.clock.offset }.sorted()
@@ -167,7 +167,7 @@ extension Nodes {
 
     /// Quarantines a node that lost a key before its time, as after a jump of its clock. It is not known how far the clock went. So
     /// no key that was set before is certain.
-    mutating func distrust(_ node: Int, keyGoneEarlyBy early: Nanoseconds, _ batch: inout Batch) {
+    mutating func distrust(_ node: Int, keyGoneEarlyBy early: Nanoseconds, into batch: inout Batch) {
         let end = batch.now + batch.context.policy.times.recovery
         let quarantine = Quarantine(.keyGone(early: early), since: batch.now, until: end)
         if sessions[node].trust.distrust(quarantine, at: batch.now) {
@@ -178,26 +178,26 @@ extension Nodes {
 
     /// Takes the answer to a probe. The connection ends if the server gives no locks, or if a proxy has led it to another one.
     private mutating func recordProbe(
-        _ answer: Answer, of node: Int, sentAt: Instant, isWanted: (Purpose) -> Bool, _ batch: inout Batch
+        _ answer: Answer, of node: Int, sentAt: Instant, isWanted: (Purpose) -> Bool, into batch: inout Batch
     ) {
         guard case .identity(let handshake) = answer else { return sessions[node].trust.confirmation.dropEvidence() }
         switch handshake.primary {
         case .failure(let error):
-            disconnect(node, error.text, .turnedAway, &batch)
+            disconnect(node, reason: error.text, kind: .turnedAway, into: &batch)
         case .success(let facts) where facts.name != sessions[node].trust.memory.seen?.name:
-            disconnect(node, "another server answers on this connection", .turnedAway, &batch)
+            disconnect(node, reason: "another server answers on this connection", kind: .turnedAway, into: &batch)
         case .success(let facts):
             let before = sessions[node].trust.memory
             for command in sessions[node].recordProbe(facts, sentAt: sentAt, in: &batch) {
                 batch.directives.append(.send(command, to: node))
             }
-            followDataLoss(of: node, since: before, &batch)
-            sendQueued(to: node, isWanted: isWanted, &batch)
+            followDataLoss(of: node, since: before, into: &batch)
+            sendQueued(to: node, isWanted: isWanted, into: &batch)
         }
     }
 
     /// Acts on a loss of data, if a handshake or a probe has shown one. Releases go first, because their keys may block reclaims.
-    private mutating func followDataLoss(of node: Int, since before: NodeMemory, _ batch: inout Batch) {
+    private mutating func followDataLoss(of node: Int, since before: NodeMemory, into batch: inout Batch) {
         guard sessions[node].trust.memory.loss != before.loss else { return }
         recoveryEnd = max(recoveryEnd, sessions[node].trust.memory.recoveryEnd(batch.policy))
         post(.availabilityChanged, of: node)
@@ -217,7 +217,7 @@ extension Nodes {
 // MARK: - Confirmation
 
 extension Nodes {
-    private mutating func beginConfirmation(_ node: Int, _ batch: inout Batch) {
+    private mutating func beginConfirmation(_ node: Int, into batch: inout Batch) {
         let connection = newConnection()
         sessions[node].trust.confirmation.beginDial(connection, at: batch.now)
         batch.directives.append(.beginConfirmation(node: node, connection))
@@ -225,18 +225,22 @@ extension Nodes {
 
     /// Returns when the confirmation began; nil if none was under way.
     @discardableResult
-    private mutating func endConfirmation(_ node: Int, _ batch: inout Batch) -> Instant? {
+    private mutating func endConfirmation(_ node: Int, into batch: inout Batch) -> Instant? {
         guard let start = sessions[node].trust.confirmation.endDial() else { return nil }
         batch.directives.append(.endConfirmation(node: node))
         return start
     }
 
     /// Takes the handshake of the new connection.
-    private mutating func confirm(_ node: Int, by facts: NodeFacts, isWanted: (Purpose) -> Bool, _ batch: inout Batch) {
-        guard let start = endConfirmation(node, &batch), let seen = sessions[node].trust.memory.seen else { return }
+    private mutating func confirm(
+        _ node: Int, by facts: NodeFacts, isWanted: (Purpose) -> Bool, into batch: inout Batch
+    ) {
+        guard let start = endConfirmation(node, into: &batch), let seen = sessions[node].trust.memory.seen else {
+            return
+        }
         guard !sessions[node].trust.memory.isUnchanged(facts) else {
             sessions[node].trust.confirmation.confirm(at: start)
-            return sendQueued(to: node, isWanted: isWanted, &batch)
+            return sendQueued(to: node, isWanted: isWanted, into: &batch)
         }
         // If the address ever leads back to the old server, that must not look as if it had seen all locks.
         let isDeposed = facts.incarnation != seen.incarnation
@@ -245,22 +249,22 @@ extension Nodes {
                 .send(Command(record: NodeRecord.deposed.description, insteadOf: seen.record), to: node))
         }
         let reason = "its address leads to another server or other data now"
-        disconnect(node, reason, .unreachable, discardUnsent: !isDeposed, &batch)
+        disconnect(node, reason: reason, kind: .unreachable, discardUnsent: !isDeposed, into: &batch)
     }
 
     /// The open connection stays until a vote would have to wait for a confirmation that does not come.
-    private mutating func failConfirmation(_ node: Int, _ reason: String, _ kind: Outage, _ batch: inout Batch) {
-        endConfirmation(node, &batch)
+    private mutating func failConfirmation(_ node: Int, reason: String, kind: Outage, into batch: inout Batch) {
+        endConfirmation(node, into: &batch)
         guard sessions[node].hasQueued else { return }
         // With evidence, the answer to a probe lets the votes go.
         guard !sessions[node].trust.confirmation.hasEvidence else {
             return sessions[node].hurryProbe(at: batch.context)
         }
-        disconnect(node, "a new connection fails: \(reason)", kind, &batch)
+        disconnect(node, reason: "a new connection fails: \(reason)", kind: kind, into: &batch)
     }
 
-    private mutating func sendQueued(to node: Int, isWanted: (Purpose) -> Bool, _ batch: inout Batch) {
-        carryOut(sessions[node].flushQueue(at: batch.context, isWanted: isWanted), node, &batch)
+    private mutating func sendQueued(to node: Int, isWanted: (Purpose) -> Bool, into batch: inout Batch) {
+        carryOut(sessions[node].flushQueue(at: batch.context, isWanted: isWanted), on: node, into: &batch)
     }
 }
 
@@ -273,7 +277,8 @@ extension Nodes {
     /// A release is kept for nodes that cannot be reached. They are neither asked nor failed.
     @discardableResult
     mutating func broadcast(
-        _ command: Command, to nodes: NodeSet, purpose: Purpose, for workload: Workload = .request, _ batch: inout Batch
+        _ command: Command, to nodes: NodeSet, purpose: Purpose, for workload: Workload = .request,
+        into batch: inout Batch
     ) -> (asked: NodeSet, failed: [NodeFailure]) {
         broadcasts += 1
         let id = BroadcastID(number: broadcasts)
@@ -290,7 +295,7 @@ extension Nodes {
                 batch.directives.append(.send(probe, to: node))
             }
             if isVote, sessions[node].confirmationDeadline(batch.context.policy) <= batch.now {
-                beginConfirmation(node, &batch)
+                beginConfirmation(node, into: &batch)
             }
             switch sessions[node].submit(entry, policy: batch.context.policy) {
             case .send:
@@ -335,12 +340,13 @@ extension Nodes {
     ///   release: an acquire would leave a key, and the answer to a renewal would look like a lost key.
     @inline(__always)
     mutating func match(
-        _ answer: Answer, of node: Int, _ connection: ConnectionID, isWanted: (Purpose) -> Bool, _ batch: inout Batch
+        _ answer: Answer, of node: Int, on connection: ConnectionID, isWanted: (Purpose) -> Bool,
+        into batch: inout Batch
     ) -> (content: PendingCommand.Content, vote: Vote)? {
         precondition(pending.isEmpty, "a node is distrusted before its next vote is counted")
         guard case .ready(connection) = sessions[node].dialer.phase else { return nil }
         guard !sessions[node].inFlight.all.isEmpty else {
-            disconnect(node, "it sent an unexpected reply", .unreachable, &batch)
+            disconnect(node, reason: "it sent an unexpected reply", kind: .unreachable, into: &batch)
             return nil
         }
         let isLate = sessions[node].isStalled
@@ -356,14 +362,14 @@ extension Nodes {
             }
             forgetScripts(of: node)
         }
-        if !isLate { batch.endPart(of: sent.broadcast, node) }
-        guard !learn(from: answer, to: sent, of: node, isWanted: isWanted, &batch) else { return nil }
+        if !isLate { batch.endPart(of: sent.broadcast, on: node) }
+        guard !learn(from: answer, to: sent, of: node, isWanted: isWanted, into: &batch) else { return nil }
         if case .adminRequest = sent.purpose {
             // The admin request has counted the time-out in its place.
             if isLate { return nil }
         } else if case .failed(let error) = answer, error.kind == .replica {
             // The vote comes after the end of the connection, so that its request waits for the reconnect.
-            disconnect(node, Handshake.replica, .turnedAway, &batch)
+            disconnect(node, reason: Handshake.replica, kind: .turnedAway, into: &batch)
             post(.failed(sent.purpose, error.failure), of: node)
             return nil
         }
@@ -376,19 +382,19 @@ extension Nodes {
     /// Notes what an answer says about the node itself. Returns true if it says nothing else.
     @inline(__always)
     private mutating func learn(
-        from answer: Answer, to sent: PendingCommand, of node: Int, isWanted: (Purpose) -> Bool, _ batch: inout Batch
+        from answer: Answer, to sent: PendingCommand, of node: Int, isWanted: (Purpose) -> Bool, into batch: inout Batch
     ) -> Bool {
         switch sent.command.operation {
         case .ask(.clock):
-            let quarantine = sessions[node].trust.compareClock(answer, sentAt: sent.sentAt, &batch)
+            let quarantine = sessions[node].trust.compareClock(answer, sentAt: sent.sentAt, into: &batch)
             if let quarantine { post(.distrusted(quarantine), of: node) }
             return true
         case .ask(.identity):
-            recordProbe(answer, of: node, sentAt: sent.sentAt, isWanted: isWanted, &batch)
+            recordProbe(answer, of: node, sentAt: sent.sentAt, isWanted: isWanted, into: &batch)
             return true
         case .replaceRecord where sent.purpose == .none:
             if case .failed(let error) = answer {
-                sessions[node].trust.recordWriteError(error.text, isDenied: error.kind == .denied, &batch)
+                sessions[node].trust.recordWriteError(error.text, isDenied: error.kind == .denied, into: &batch)
             }
             return true
         case .verb(.acquire) where answer.errorKind == .denied: acquireDenials.recordDenial(by: node, at: batch.now)
@@ -437,61 +443,62 @@ extension Nodes {
         return ConnectionID(number: connections)
     }
 
-    mutating func connect(_ node: Int, _ batch: inout Batch) {
+    mutating func connect(_ node: Int, into batch: inout Batch) {
         let connection = newConnection()
         guard sessions[node].dialer.beginDial(connection, at: batch.context) else { return }
         batch.directives.append(.connect(node: node, connection))
     }
 
-    mutating func complained(_ node: Int, _ connection: ConnectionID, _ text: String) {
+    mutating func recordHandshakeError(_ node: Int, on connection: ConnectionID, text: String) {
         sessions[node].dialer.recordHandshakeError(text, on: connection)
     }
 
     /// - Parameter isWanted: Whether a command that was queued for the connection is still of use.
-    mutating func connected(
-        _ node: Int, _ connection: ConnectionID, _ handshake: Handshake, isWanted: (Purpose) -> Bool,
-        _ batch: inout Batch
+    mutating func handleHandshake(
+        _ node: Int, on connection: ConnectionID, handshake: Handshake, isWanted: (Purpose) -> Bool,
+        into batch: inout Batch
     ) {
-        if subscriptions[node].connected(connection, at: batch.now) { return post(.listening, of: node) }
+        if subscriptions[node].recordConnection(connection, at: batch.now) { return post(.listening, of: node) }
         if sessions[node].trust.confirmation.dial?.connection == connection {
             switch handshake.primary {
-            case .success(let facts): return confirm(node, by: facts, isWanted: isWanted, &batch)
-            case .failure(let error): return failConfirmation(node, error.text, .turnedAway, &batch)
+            case .success(let facts): return confirm(node, by: facts, isWanted: isWanted, into: &batch)
+            case .failure(let error): return failConfirmation(node, reason: error.text, kind: .turnedAway, into: &batch)
             }
         }
         guard case .connecting(connection, _) = sessions[node].dialer.phase else { return }
         switch handshake.primary {
         case .failure(let error):
-            disconnect(node, error.text, error.kind == .replica ? .turnedAway : .denied, &batch)
+            disconnect(node, reason: error.text, kind: error.kind == .replica ? .turnedAway : .denied, into: &batch)
         case .success(let facts):
             if let permission = facts.missingPermission, batch.policy.parameters.quarantines {
                 let reason = "this user cannot detect restarts and failovers; add \(permission) to its ACL"
-                return disconnect(node, reason, .denied, &batch)
+                return disconnect(node, reason: reason, kind: .denied, into: &batch)
             }
-            sessions.identify(node, as: facts.name, &batch)
+            sessions.identify(node, as: facts.name, into: &batch)
             forgetScripts(of: node)
             connectionDenials.recordAcceptance(by: node)
             batch.report(.connected(node: node))
             post(.availabilityChanged, of: node)
             let before = sessions[node].trust.memory
-            carryOut(sessions[node].open(connection, facts: facts, isWanted: isWanted, in: &batch), node, &batch)
-            followDataLoss(of: node, since: before, &batch)
+            carryOut(
+                sessions[node].open(connection, facts: facts, isWanted: isWanted, in: &batch), on: node, into: &batch)
+            followDataLoss(of: node, since: before, into: &batch)
             pending.append((node, .listen))
         }
     }
 
-    private mutating func carryOut(_ flush: NodeSession.Flush, _ node: Int, _ batch: inout Batch) {
+    private mutating func carryOut(_ flush: NodeSession.Flush, on node: Int, into batch: inout Batch) {
         for command in flush.send { batch.directives.append(.send(command, to: node)) }
-        for entry in flush.unwanted { batch.endPart(of: entry.broadcast, node) }
+        for entry in flush.unwanted { batch.endPart(of: entry.broadcast, on: node) }
         for (entry, failure) in flush.failed { pending.append((node, .unanswered(entry, failure))) }
     }
 
-    mutating func disconnected(
-        _ node: Int, _ connection: ConnectionID, _ reason: String, _ kind: Outage, _ batch: inout Batch
+    mutating func handleDisconnect(
+        _ node: Int, on connection: ConnectionID, reason: String, kind: Outage, into batch: inout Batch
     ) {
-        if subscriptions[node].connection == connection { return backOffListener(node, &batch) }
+        if subscriptions[node].connection == connection { return backOffListener(node, into: &batch) }
         if sessions[node].trust.confirmation.dial?.connection == connection {
-            return failConfirmation(node, reason, kind, &batch)
+            return failConfirmation(node, reason: reason, kind: kind, into: &batch)
         }
         guard connection == sessions[node].dialer.connection else { return }
         let end = sessions[node].endConnection(reason: reason, kind: kind, at: &batch.context)
@@ -502,7 +509,7 @@ extension Nodes {
             connectionDenials.forget(node)
         }
         acquireDenials.forget(node)
-        endConfirmation(node, &batch)
+        endConfirmation(node, into: &batch)
         sessions.startHandover(of: node, at: batch.context)
         if end.isNewOutage, case .backingOff(let until, _) = sessions[node].dialer.phase, !batch.isShuttingDown {
             batch.report(.disconnected(node: node, reason: reason, retryAt: until))
@@ -514,11 +521,11 @@ extension Nodes {
     }
 
     private mutating func disconnect(
-        _ node: Int, _ reason: String, _ kind: Outage, discardUnsent: Bool = true, _ batch: inout Batch
+        _ node: Int, reason: String, kind: Outage, discardUnsent: Bool = true, into batch: inout Batch
     ) {
         guard let connection = sessions[node].dialer.connection else { return }
         batch.directives.append(.disconnect(node: node, connection, discardUnsent: discardUnsent))
-        disconnected(node, connection, reason, kind, &batch)
+        handleDisconnect(node, on: connection, reason: reason, kind: kind, into: &batch)
     }
 
     /// Fails the commands that wait for a connection, so that a shutdown does not wait for a node that it does not need.
@@ -531,10 +538,10 @@ extension Nodes {
     }
 
     /// Closes a node for good. Its unanswered commands fail.
-    mutating func close(_ node: Int, _ batch: inout Batch) {
+    mutating func close(_ node: Int, into batch: inout Batch) {
         // Nobody will be there to send them again.
         for release in sessions[node].releasesInFull { batch.directives.append(.send(release, to: node)) }
-        disconnect(node, "shut down", .unreachable, discardUnsent: false, &batch)
+        disconnect(node, reason: "shut down", kind: .unreachable, discardUnsent: false, into: &batch)
         sessions[node].close()
     }
 }
@@ -547,14 +554,14 @@ extension Nodes {
 
     /// Subscribes to the channels of a resource; false if that is not possible now. If the node has no connection for it, one
     /// is dialled, and ``News/listening`` follows.
-    mutating func subscribe(to key: ResourceKey, on node: Int, for id: ContentionID, _ batch: inout Batch) -> Bool {
+    mutating func subscribe(to key: ResourceKey, on node: Int, for id: ContentionID, into batch: inout Batch) -> Bool {
         subscriptions.setWanted(true, at: batch.now)
-        listen(node, &batch)
-        return subscriptions.subscribe(to: key, on: node, for: id, &batch)
+        listen(node, into: &batch)
+        return subscriptions.subscribe(to: key, on: node, for: id, into: &batch)
     }
 
     /// - Parameter isLast: Whether no other resource is subscribed to.
-    mutating func unsubscribe(from names: [ResourceKey], on nodes: NodeSet, isLast: Bool, _ batch: inout Batch) {
+    mutating func unsubscribe(from names: [ResourceKey], on nodes: NodeSet, isLast: Bool, into batch: inout Batch) {
         precondition(nodes.allSatisfy(isListening), "a subscription ends on its own connection")
         for name in names {
             for node in nodes { batch.directives.append(.unsubscribe(key: name.bytes, node: node)) }
@@ -562,35 +569,35 @@ extension Nodes {
         if isLast { subscriptions.setWanted(false, at: batch.now) }
     }
 
-    mutating func pushed(_ node: Int, _ connection: ConnectionID, _ push: Push, _ batch: inout Batch) {
+    mutating func handlePush(_ node: Int, on connection: ConnectionID, push: Push, into batch: inout Batch) {
         guard subscriptions[node].phase == .ready(connection) else { return }
         switch push {
-        case .message(let message, let key): post(.heard(message, ResourceKey(bytes: key)), of: node)
-        case .subscribed: post(.subscription(subscriptions[node].answered(), isConfirmed: true), of: node)
+        case .message(let message, let key): post(.received(message, ResourceKey(bytes: key)), of: node)
+        case .subscribed: post(.subscription(subscriptions[node].takeAnswered(), isConfirmed: true), of: node)
         case .unsubscribed: break
         case .refused(let text):
-            post(.subscription(subscriptions[node].refused(), isConfirmed: false), of: node)
+            post(.subscription(subscriptions[node].takeRefused(), isConfirmed: false), of: node)
             if !denying.contains(node) { batch.report(.notificationsDenied(node: node, reason: text)) }
             denying.insert(node)
         }
     }
 
     /// Dials a subscription connection, if it is of use and the node's other connection is ready.
-    private mutating func listen(_ node: Int, _ batch: inout Batch) {
+    private mutating func listen(_ node: Int, into batch: inout Batch) {
         guard subscriptions.areWanted, case .ready = sessions[node].dialer.phase, sessions[node].trust.alias == nil,
             subscriptions[node].phase == .idle
         else { return }
-        dialListener(node, &batch)
+        dialListener(node, into: &batch)
     }
 
-    private mutating func dialListener(_ node: Int, _ batch: inout Batch) {
+    private mutating func dialListener(_ node: Int, into batch: inout Batch) {
         let connection = newConnection()
         subscriptions[node].connect(connection, at: batch.context)
         batch.directives.append(.listen(node: node, connection))
     }
 
-    private mutating func backOffListener(_ node: Int, _ batch: inout Batch) {
-        subscriptions[node].disconnected(at: &batch.context)
+    private mutating func backOffListener(_ node: Int, into batch: inout Batch) {
+        subscriptions[node].backOff(at: &batch.context)
         post(.deaf, of: node)
     }
 
@@ -607,13 +614,13 @@ extension Nodes {
 
 extension Nodes {
     /// - Parameter isHolding: Whether a lease is held. If so, the timer also reads the node's clock and looks at its server.
-    func deadline(of node: Int, isHolding: Bool, _ policy: Policy) -> Instant {
+    func deadline(of node: Int, isHolding: Bool, policy: Policy) -> Instant {
         sessions[node].deadline(isHolding: isHolding, policy: policy)
     }
 
     var subscriptionsDeadline: Instant { subscriptions.deadline }
 
-    mutating func wroteLate(since start: Instant, at now: Instant, _ policy: Policy) {
+    mutating func recordLateWrite(since start: Instant, at now: Instant, policy: Policy) {
         for node in all { sessions[node].inFlight.restartTimeouts(since: start, at: now, policy: policy) }
     }
 
@@ -625,7 +632,7 @@ extension Nodes {
         fileprivate var stepsLeft: Int
     }
 
-    func timer(of node: Int, heardUntil: Instant = .distantFuture) -> Timer {
+    func beginTimer(of node: Int, heardUntil: Instant = .distantFuture) -> Timer {
         // Each command times out once.
         Timer(
             node: node, wasStalled: sessions[node].isStalled, heardUntil: heardUntil,
@@ -633,7 +640,7 @@ extension Nodes {
     }
 
     /// Does one thing that is due; false if nothing is left.
-    mutating func step(_ timer: inout Timer, isHolding: Bool, _ batch: inout Batch) -> Bool {
+    mutating func handleNextDue(_ timer: inout Timer, isHolding: Bool, into batch: inout Batch) -> Bool {
         precondition(pending.isEmpty, "time-outs are counted one by one")
         let node = timer.node
         let wasStalled = sessions[node].isStalled
@@ -647,27 +654,27 @@ extension Nodes {
         if sessions[node].isStalled != wasStalled { post(.availabilityChanged, of: node) }
         switch step {
         case .quarantineOver: batch.report(.quarantineOver(node: node))
-        case .beginConfirmation: beginConfirmation(node, &batch)
+        case .beginConfirmation: beginConfirmation(node, into: &batch)
         case .confirmationTimedOut:
-            failConfirmation(node, "connection timed out", .unreachable, &batch)
-        case .resolveAlias: sessions.resolveAlias(of: node, &batch)
+            failConfirmation(node, reason: "connection timed out", kind: .unreachable, into: &batch)
+        case .resolveAlias: sessions.resolveAlias(of: node, into: &batch)
         case .send(let command): batch.directives.append(.send(command, to: node))
-        case .connect: connect(node, &batch)
-        case .disconnect(let reason, let kind): disconnect(node, reason, kind, &batch)
+        case .connect: connect(node, into: &batch)
+        case .disconnect(let reason, let kind): disconnect(node, reason: reason, kind: kind, into: &batch)
         case .timedOut(let entry): pending.append((node, .unanswered(entry, .timedOut)))
         }
         return true
     }
 
-    mutating func subscriptionsTimer(_ batch: inout Batch) {
+    mutating func handleSubscriptionsTimer(_ batch: inout Batch) {
         if subscriptions.expire(at: batch.now) { for node in all { stopListening(node, &batch) } }
         for node in all {
-            switch subscriptions[node].onTimer(at: batch.now) {
+            switch subscriptions[node].handleTimer(at: batch.now) {
             case .connect where !subscriptions.areWanted: subscriptions[node].close(at: batch.now)
-            case .connect: dialListener(node, &batch)
+            case .connect: dialListener(node, into: &batch)
             case .giveUp(let connection):
                 batch.directives.append(.stopListening(node: node, connection))
-                backOffListener(node, &batch)
+                backOffListener(node, into: &batch)
             case nil: break
             }
         }

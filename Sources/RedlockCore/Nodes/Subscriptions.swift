@@ -31,12 +31,12 @@ struct Subscriptions: Sendable {
     }
 
     /// Subscribes to the channels of a resource. False if the node has no connection for it, or denies it.
-    mutating func subscribe(to key: ResourceKey, on node: Int, for id: ContentionID, _ batch: inout Batch) -> Bool {
+    mutating func subscribe(to key: ResourceKey, on node: Int, for id: ContentionID, into batch: inout Batch) -> Bool {
         guard listeners[node].isReady, !listeners[node].isDenied else { return false }
         let names = key.names
         for (position, name) in names.enumerated() {
             // Of several names, the last to be confirmed counts.
-            listeners[node].subscribed(for: position == names.count - 1 ? id : .none)
+            listeners[node].recordSubscription(for: position == names.count - 1 ? id : .none)
             batch.directives.append(.subscribe(key: name.bytes, node: node))
         }
         return true

@@ -16,7 +16,7 @@ struct Effects: ~Copyable {
     mutating func send(_ command: Command, to targets: NodeSet, purpose: Purpose, for workload: Workload = .request)
         -> (asked: NodeSet, failed: [NodeFailure])
     {
-        nodes.broadcast(command, to: targets, purpose: purpose, for: workload, &batch)
+        nodes.broadcast(command, to: targets, purpose: purpose, for: workload, into: &batch)
     }
 
     mutating func answer(_ answer: consuming CallerAnswer) { batch.answer(answer) }

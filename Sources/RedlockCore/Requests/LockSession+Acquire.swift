@@ -80,7 +80,8 @@ extension LockSession {
 
     /// An adoption only renews keys, and renewals count on a recovering node too.
     private func grantQuorum(_ effects: borrowing Effects) -> GrantQuorum {
-        effects.nodes.grantQuorum(at: adoption == nil ? machine.attempt.askedAt : .distantFuture, effects.policy)
+        effects.nodes.grantQuorum(
+            at: adoption == nil ? machine.attempt.askedAt : .distantFuture, policy: effects.policy)
     }
 
     private mutating func carryOut(_ action: LockMachine.AttemptAction, effects: inout Effects) -> Outcome? {
@@ -183,7 +184,7 @@ extension LockSession {
         let votes =
             attempt.number > 0 ? attempt.tally.votes : Array(repeating: .notAsked, count: policy.parameters.nodes)
         var refusal = Refusal(reason: reason, attempts: Int(attempt.number), votes: votes)
-        refusals.obstacles.describe(in: &refusal, policy.quorum)
+        refusals.obstacles.describe(in: &refusal, quorum: policy.quorum)
         return refusal
     }
 }

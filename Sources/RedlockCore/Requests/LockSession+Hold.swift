@@ -119,7 +119,7 @@ extension LockSession {
     /// have passed the node by, so another follows it.
     mutating func handleDataLoss(on node: Int, effects: inout Effects) -> Outcome? {
         if machine.isAcquiring, machine.attempt.nodesWithKey.contains(node) {
-            let quarantine = effects.nodes.lastQuarantine(of: node, for: request.workload, effects.policy)
+            let quarantine = effects.nodes.lastQuarantine(of: node, for: request.workload, policy: effects.policy)
             return recordFailures([(node, .quarantined(quarantine, at: effects.now))], effects: &effects)
         }
         if keys.key(on: node) != nil {

@@ -69,7 +69,7 @@ struct LockTable: Sendable {
     }
 
     /// Returns the index.
-    mutating func begin(_ lock: LockID, _ request: consuming AcquireRequest, at now: Instant) -> Int {
+    mutating func begin(_ lock: LockID, request: consuming AcquireRequest, at now: Instant) -> Int {
         let index = Int(lock.index)
         precondition(entries[index].generation == lock.generation && !entries[index].isUsed, "a name is used once")
         entries[index].isUsed = true
@@ -91,11 +91,11 @@ struct LockTable: Sendable {
         changed.append(index)
     }
 
-    /// The next request that has changed. Call ``settle(_:_:)`` when it has been followed up.
+    /// The next request that has changed. Call ``settle(_:policy:)`` when it has been followed up.
     mutating func nextChange() -> Int? { changed.popFirst() }
 
     /// Updates the deadline and the counts, and frees the index of a request that has ended.
-    mutating func settle(_ index: Int, _ policy: Policy) {
+    mutating func settle(_ index: Int, policy: Policy) {
         let isHeld = sessions[index].machine.isHeld
         if isHeld != entries[index].isHeld { heldCount += isHeld ? 1 : -1 }
         (entries[index].isHeld, entries[index].isChanged) = (isHeld, false)

@@ -19,20 +19,20 @@ struct Requests: Sendable {
 // MARK: - Callers
 
 extension Requests {
-    mutating func acquire(_ lock: LockID, _ request: AcquireRequest, effects: inout Effects) {
-        let index = locks.begin(lock, request, at: effects.now)
+    mutating func acquire(_ lock: LockID, request: AcquireRequest, effects: inout Effects) {
+        let index = locks.begin(lock, request: request, at: effects.now)
         guard !effects.batch.isShuttingDown else { return locks[index].abandon(.shutDown, effects: &effects) }
         let key = ResourceKey(bytes: request.key, isList: request.mode == .several)
         locks[index].updateInterruption(effects)
-        waiting.join(index, key, deadline: locks[index].request.deadline, at: effects.context)
+        waiting.join(index, key: key, deadline: locks[index].request.deadline, at: effects.context)
         takeTurns(effects: &effects)
     }
 
     /// An adoption does not queue behind the other requests of its process, because these wait for the very lock that it adopts.
     mutating func adopt(
-        _ lock: LockID, _ request: AcquireRequest, _ adoption: Adoption, effects: inout Effects
+        _ lock: LockID, request: AcquireRequest, adoption: Adoption, effects: inout Effects
     ) {
-        let index = locks.begin(lock, request, at: effects.now)
+        let index = locks.begin(lock, request: request, at: effects.now)
         guard !effects.batch.isShuttingDown else { return locks[index].abandon(.shutDown, effects: &effects) }
         followUp(locks[index].adopt(adoption, effects: &effects), of: index, effects: &effects)
     }
@@ -103,8 +103,10 @@ extension Requests {
 
     /// Begins an attempt, or lets it wait for capacity.
     private mutating func tryNow(_ index: Int, effects: inout Effects) {
-        guard backlog.mustWait(effects.nodes, effects.policy) else { return beginAttempt(index, effects: &effects) }
-        guard backlog.addAttempt(of: &locks[index], effects.nodes, at: effects.context) else {
+        guard backlog.mustWait(effects.nodes, policy: effects.policy) else {
+            return beginAttempt(index, effects: &effects)
+        }
+        guard backlog.addAttempt(of: &locks[index], nodes: effects.nodes, at: effects.context) else {
             return failWithoutCapacity(index, effects: &effects)
         }
         hurryHead(of: index, at: effects.context)
@@ -145,11 +147,11 @@ extension Requests {
             // Renewals are staggered only if there are more leases than the smallest in-flight limit can renew at once.
             let few = effects.policy.parameters.inFlightLimit.lowerBound
             if locks.heldCount >= few { Backlog.staggerFirstRenewal(of: &locks[index].machine, group: index / few) }
-            waiting.granted(index, isShared: locks[index].request.mode.hasSharedHolders, at: effects.context)
+            waiting.recordGrant(index, isShared: locks[index].request.mode.hasSharedHolders, at: effects.context)
             if locks[index].request.stepsDown { waiting.listen(for: index, effects: &effects) }
-        case .refused(let refusal): waiting.refused(index, refusal)
+        case .refused(let refusal): waiting.recordRefusal(index, refusal: refusal)
         case .retry(let refusal):
-            waiting.refused(index, refusal)
+            waiting.recordRefusal(index, refusal: refusal)
             if refusal.reason == .heldByAnother,
                 locks[index].request.deadline > effects.now + Limits.shortestWatchedWait
             {
@@ -231,7 +233,7 @@ extension Requests {
         case .subscription(let id, _):
             // A notification before the subscription was not heard.
             if let head = id.flatMap(waiting.head) { notify(head, by: node, effects: &effects) }
-        case .heard(let message, let name):
+        case .received(let message, let name):
             for head in waiting.heads(listeningTo: name) {
                 switch message {
                 case .turn(let order) where order != locks[head].queue?.entry.order: break
@@ -278,17 +280,17 @@ extension Requests {
     mutating func applyChanges(effects: inout Effects) {
         while let index = locks.nextChange() {
             // A renewal that fails at once may begin the next one.
-            while locks[index].machine.hasUnsentRenewal, !backlog.mustWait(effects.nodes, effects.policy) {
+            while locks[index].machine.hasUnsentRenewal, !backlog.mustWait(effects.nodes, policy: effects.policy) {
                 locks[index].sendRenewal(effects: &effects)
             }
-            if locks[index].machine.hasUnsentRenewal { backlog.addRenewal(of: locks[index], effects.policy) }
+            if locks[index].machine.hasUnsentRenewal { backlog.addRenewal(of: locks[index], policy: effects.policy) }
             if locks[index].machine.isHeld {
                 locks[index].reportRisk(effects: &effects)
             } else if !locks[index].machine.isUndecided {
                 waiting.leave(index)
             }
             if backlog.isStale(locks[index]) { backlog.remove(index) }
-            locks.settle(index, effects.policy)
+            locks.settle(index, policy: effects.policy)
         }
     }
 

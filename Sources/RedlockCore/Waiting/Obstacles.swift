@@ -22,7 +22,7 @@ struct Obstacles: Sendable {
     /// A key lives for whole milliseconds, and is gone after the last of them.
     private static let expiryMargin = Nanoseconds.milliseconds(2)
 
-    mutating func add(_ answer: Answer, of node: Int, _ mode: Mode, at now: Instant) {
+    mutating func add(_ answer: Answer, of node: Int, mode: Mode, at now: Instant) {
         guard case .refused(let obstacle, let remaining, let owner, let ahead) = answer else { return }
         if ahead > 0 { queued.insert(node) }
         waitersAhead = max(waitersAhead, ahead)
@@ -49,11 +49,11 @@ struct Obstacles: Sendable {
     }
 
     /// Whether the refusals show that the request cannot have the lock now.
-    func areConclusive(_ tally: Tally, _ quorum: Quorum) -> Bool {
+    func areConclusive(_ tally: Tally, quorum: Quorum) -> Bool {
         haveQuorum(quorum) && !freePermits.mayHaveQuorum(quorum, unknown: tally.votes.count - tally.declined.count)
     }
 
-    func describe(in refusal: inout Refusal, _ quorum: Quorum) {
+    func describe(in refusal: inout Refusal, quorum: Quorum) {
         refusal.waitersAhead = waitersAhead
         refusal.isForeign = owners.contains { $0.ownerID == .foreign && quorum.isMetInOneList(by: $0.nodes) }
         refusal.takenName = heldName

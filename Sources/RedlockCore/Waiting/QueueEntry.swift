@@ -17,7 +17,7 @@ struct QueueState: Sendable {
 
     /// Prepares the entry for an attempt that begins now.
     mutating func updateEntry(for request: AcquireRequest, requestedAt: Instant, effects: inout Effects) {
-        if let arrival = effects.nodes.wallClock(at: requestedAt, &effects.batch) {
+        if let arrival = effects.nodes.wallClock(at: requestedAt, into: &effects.batch) {
             // After the nodes' clocks were set back, all later requests would come first.
             if entry.order.arrival > arrival + ClockWatch.interval {
                 leave(on: effects.nodes.all, for: request, effects: &effects)

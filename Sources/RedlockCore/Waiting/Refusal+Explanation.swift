@@ -5,7 +5,8 @@ extension Refusal {
     mutating func explainRecovery(of recovering: NodeSet, in tally: Tally, effects: borrowing Effects) {
         guard reason == .unavailable, !effects.policy.quorum.isOutOfReach(without: tally.failed) else { return }
         for node in recovering.subtracting(tally.declined) {
-            votes[node] = .failed(.quarantined(effects.nodes.recovery(of: node, effects.policy), at: effects.now))
+            votes[node] = .failed(
+                .quarantined(effects.nodes.recovery(of: node, policy: effects.policy), at: effects.now))
         }
     }
 

@@ -28,7 +28,7 @@ struct RefusalDetails: Sendable {
     mutating func record(_ answer: Answer, of node: Int, mode: Mode, at now: Instant) {
         guard areExplained, case .refused(let obstacle, _, _, _) = answer else { return }
         guard case (.otherPermits(let count), .permit) = (obstacle, mode) else {
-            return obstacles.add(answer, of: node, mode, at: now)
+            return obstacles.add(answer, of: node, mode: mode, at: now)
         }
         otherPermits.nodes.insert(node)
         otherPermits.counts.append(count)
@@ -62,7 +62,8 @@ extension RefusalDetails {
         of attempt: Attempt, for request: AcquireRequest, interruptedUntil: Instant, marking refusal: inout Refusal,
         at context: borrowing Context
     ) -> Bool {
-        let isSplit = refusal.reason == .heldByAnother && !obstacles.areConclusive(attempt.tally, context.policy.quorum)
+        let isSplit =
+            refusal.reason == .heldByAnother && !obstacles.areConclusive(attempt.tally, quorum: context.policy.quorum)
         splits = isSplit ? min(splits + 1, Limits.splitVotes) : 0
         let hasAttempts = request.maximumAttempts.map { attempt.number < $0 } ?? true
         if isSplit, hasAttempts, splits < Limits.splitVotes {

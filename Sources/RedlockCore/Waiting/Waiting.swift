@@ -66,7 +66,7 @@ struct Waiting: Sendable {
 
 extension Waiting {
     /// Adds a request. A turn follows.
-    mutating func join(_ index: Int, _ key: ResourceKey, deadline: Instant, at context: borrowing Context) {
+    mutating func join(_ index: Int, key: ResourceKey, deadline: Instant, at context: borrowing Context) {
         while members.count <= index { members.append(.none) }
         guard case .none = members[index] else { preconditionFailure("a request joins once") }
         precondition(vacated.isEmpty, "the last input has been settled")
@@ -126,7 +126,7 @@ extension Waiting {
     }
 
     /// - Parameter isShared: Whether others can hold the resource beside it, so that the next request may ask.
-    mutating func granted(_ index: Int, isShared: Bool, at context: borrowing Context) {
+    mutating func recordGrant(_ index: Int, isShared: Bool, at context: borrowing Context) {
         if case .alone(let key, _) = member(index) {
             members[index] = .alone(key, isHeld: true)
         } else if let entry = contention(of: index) {
@@ -138,7 +138,7 @@ extension Waiting {
     }
 
     /// Notes a refusal of the head. Split votes answer no other request, until they count as an outage.
-    mutating func refused(_ index: Int, _ refusal: Refusal) {
+    mutating func recordRefusal(_ index: Int, refusal: Refusal) {
         guard let entry = contention(of: index) else { return }
         contentions[entry].latestRefusal = refusal.isSplit && refusal.reason == .heldByAnother ? nil : refusal
         contentions[entry].busySince = .distantFuture
@@ -218,7 +218,8 @@ extension Waiting {
     }
 
     private mutating func subscribe(_ index: Int, on node: Int, effects: inout Effects) {
-        if effects.nodes.subscribe(to: contentions[index].key, on: node, for: contentions.id(of: index), &effects.batch)
+        if effects.nodes.subscribe(
+            to: contentions[index].key, on: node, for: contentions.id(of: index), into: &effects.batch)
         {
             contentions[index].subscribed?.insert(node)
         }
@@ -264,7 +265,7 @@ extension Waiting {
         contentions.remove(index)
         guard let subscribed else { return }
         let names = key.names.filter { contentions.listeners(to: $0).isEmpty }
-        effects.nodes.unsubscribe(from: names, on: subscribed, isLast: !isListening, &effects.batch)
+        effects.nodes.unsubscribe(from: names, on: subscribed, isLast: !isListening, into: &effects.batch)
     }
 }
 

@@ -23,7 +23,8 @@ struct URLParts {
         guard let scheme = URLScheme(url[..<separator.lowerBound]) else {
             throw NodeAddress.error(
                 url,
-                "unknown scheme; write redis://, rediss://, redis+sentinel://, redis+cluster://, unix://, postgres://, mysql:// or etcd://"
+                subject:
+                    "unknown scheme; write redis://, rediss://, redis+sentinel://, redis+cluster://, unix://, postgres://, mysql:// or etcd://"
             )
         }
         let rest = url[separator.upperBound...]
@@ -34,7 +35,7 @@ struct URLParts {
         let address = rest[afterCredentials.startIndex...]
         // Otherwise a part of a password could be taken for the host, and be printed.
         guard !NodeAddress.optionsHoldAt(searched), !address.contains("#") else {
-            throw NodeAddress.error(url, "unexpected @ or # after the host (\(NodeAddress.escapingAdvice))")
+            throw NodeAddress.error(url, subject: "unexpected @ or # after the host (\(NodeAddress.escapingAdvice))")
         }
         self.url = url
         self.scheme = scheme

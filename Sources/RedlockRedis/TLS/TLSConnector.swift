@@ -25,7 +25,7 @@ package struct TLSFailure: Error, Hashable, Sendable, CustomStringConvertible {
     package var kind: Kind
     package var description: String
 
-    package init(_ kind: Kind, _ description: String) {
+    package init(_ kind: Kind, description: String) {
         self.kind = kind
         self.description = description
     }
@@ -81,7 +81,7 @@ final class TLSConnector {
         #if TLS
         let context = try TLSContext.cache.latest(settings)
         if context !== self.context { (self.context, resumption) = (context, TLSResumption()) }
-        return try TLSSession(context, settings, host: host, resumption)
+        return try TLSSession(context, settings: settings, host: host, resumption: resumption)
         #else
         throw TLSFailure(.settings, TLSSettings.missing)
         #endif

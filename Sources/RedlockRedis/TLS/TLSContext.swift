@@ -11,7 +11,7 @@ final class TLSContext: @unchecked Sendable {
     static let cache = TLSFileCache<TLSContext, TLSFailure> { settings, old throws(TLSFailure) in
         let files = Files(settings)
         if let old, old.files == files { return old }
-        return try TLSContext(settings, files)
+        return try TLSContext(settings, files: files)
     }
 
     /// The versions of the files that a context was made from.
@@ -41,12 +41,12 @@ final class TLSContext: @unchecked Sendable {
     let files: Files
     let context: OpaquePointer
 
-    init(_ settings: TLSSettings, _ files: Files) throws(TLSFailure) {
-        if let failure = libsslLibrary.failure { throw TLSFailure(.settings, failure) }
+    init(_ settings: TLSSettings, files: Files) throws(TLSFailure) {
+        if let failure = libsslLibrary.failure { throw TLSFailure(.settings, description: failure) }
         self.files = files
         libssl.ERR_clear_error()
         guard let context = unsafe libssl.SSL_CTX_new(libssl.TLS_client_method()) else {
-            throw TLSFailure(.other, "OpenSSL has no memory")
+            throw TLSFailure(.other, description: "OpenSSL has no memory")
         }
         unsafe self.context = context
         unsafe _ = libssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, Int(TLS1_2_VERSION), nil)
@@ -57,24 +57,24 @@ final class TLSContext: @unchecked Sendable {
         unsafe libssl.SSL_CTX_set_default_passwd_cb(context) { _, _, _, _ in -1 }
         if let path = settings.authorities {
             guard unsafe libssl.SSL_CTX_load_verify_file(context, path) == 1 else {
-                throw Self.failure("cannot read CA certificates from", path)
+                throw Self.failure("cannot read CA certificates from", path: path)
             }
         } else if !settings.acceptsAnyCertificate {
             unsafe _ = libssl.SSL_CTX_set_default_verify_paths(context)
         }
         guard settings.certificate != nil || settings.key != nil else { return }
         guard let certificate = settings.certificate, let key = settings.key else {
-            throw TLSFailure(.settings, "give both a client certificate and its key, or neither")
+            throw TLSFailure(.settings, description: "give both a client certificate and its key, or neither")
         }
         guard unsafe libssl.SSL_CTX_use_certificate_chain_file(context, certificate) == 1 else {
-            throw Self.failure("cannot read a client certificate from", certificate)
+            throw Self.failure("cannot read a client certificate from", path: certificate)
         }
         guard unsafe libssl.SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1 else {
             // OpenSSL also fails here if the key is that of another certificate.
-            throw Self.failure("cannot read the key of \(certificate.printable), without a passphrase, from", key)
+            throw Self.failure("cannot read the key of \(certificate.printable), without a passphrase, from", path: key)
         }
         guard unsafe libssl.SSL_CTX_check_private_key(context) == 1 else {
-            throw TLSFailure(.settings, "\(key.printable) is not the key of \(certificate.printable)")
+            throw TLSFailure(.settings, description: "\(key.printable) is not the key of \(certificate.printable)")
         }
     }
 
@@ -82,9 +82,9 @@ final class TLSContext: @unchecked Sendable {
         unsafe libssl.SSL_CTX_free(context)
     }
 
-    private static func failure(_ what: String, _ path: String) -> TLSFailure {
+    private static func failure(_ what: String, path: String) -> TLSFailure {
         let reason = TLSSession.queuedReason() ?? "unknown reason"
-        return TLSFailure(.settings, "\(what) \(path.printable): \(reason)")
+        return TLSFailure(.settings, description: "\(what) \(path.printable): \(reason)")
     }
 }
 

@@ -7,14 +7,15 @@ extension NodeAddress {
     /// It blocks until the deadline, on ``BootClock``, at most.
     package func speaksTLS(until deadline: Int64) -> Bool {
         guard case .tcp = endpoint else { return false }
-        return BlockingConnection.firstByte(from: self, to: TLSHello.bytes, deadline).map(TLSHello.isAnswer) ?? false
+        return BlockingConnection.firstByte(from: self, to: TLSHello.bytes, until: deadline).map(TLSHello.isAnswer)
+            ?? false
     }
 
     /// Whether a server that does not answer a TLS handshake answers a plain PING, if only with an error.
     ///
     /// It blocks until the deadline, on ``BootClock``, at most.
     package func speaksPlainRedis(until deadline: Int64) -> Bool {
-        let first = BlockingConnection.firstByte(from: self, to: [UInt8]("PING\r\n".utf8), deadline)
+        let first = BlockingConnection.firstByte(from: self, to: [UInt8]("PING\r\n".utf8), until: deadline)
         return first == UInt8(ascii: "+") || first == UInt8(ascii: "-")
     }
 }

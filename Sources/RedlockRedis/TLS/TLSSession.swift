@@ -21,7 +21,7 @@ final class TLSSession: TransportSecurity {
     /// - Parameter host: The host of the address. The certificate must be for this name, unless the settings have
     ///   another.
     init(
-        _ context: TLSContext, _ settings: TLSSettings, host: String, _ resumption: TLSResumption
+        _ context: TLSContext, settings: TLSSettings, host: String, resumption: TLSResumption
     ) throws(TLSFailure) {
         libssl.ERR_clear_error()
         self.context = context
@@ -30,7 +30,7 @@ final class TLSSession: TransportSecurity {
         guard let ssl = unsafe libssl.SSL_new(context.context),
             let received = unsafe libssl.BIO_new(libssl.BIO_s_mem()),
             let output = unsafe libssl.BIO_new(libssl.BIO_s_mem())
-        else { throw TLSFailure(.other, "OpenSSL has no memory") }
+        else { throw TLSFailure(.other, description: "OpenSSL has no memory") }
         unsafe self.ssl = ssl
         unsafe self.received = received
         unsafe self.output = output
@@ -49,11 +49,11 @@ final class TLSSession: TransportSecurity {
                 unsafe libssl.SSL_set1_host(ssl, name) == 1
                 && libssl.SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, Int(TLSEXT_NAMETYPE_host_name), &text) == 1
         }
-        guard isSet else { throw TLSFailure(.settings, "'\(name.printable)' is not a valid server name") }
+        guard isSet else { throw TLSFailure(.settings, description: "'\(name.printable)' is not a valid server name") }
         if settings.acceptsAnyCertificate {
             unsafe libssl.SSL_set_verify(ssl, SSL_VERIFY_NONE, nil)
         } else {
-            unsafe libssl.SSL_set_verify(ssl, SSL_VERIFY_PEER) { unsafe TLSSession.keepRefused($0, $1) }
+            unsafe libssl.SSL_set_verify(ssl, SSL_VERIFY_PEER) { unsafe TLSSession.keepRefused($0, check: $1) }
         }
         unsafe resumption.use(for: ssl)
     }
@@ -92,7 +92,7 @@ final class TLSSession: TransportSecurity {
             isEstablished = true
             return true
         }
-        try check(result, "the handshake failed")
+        try check(result, subject: "the handshake failed")
         return false
     }
 
@@ -101,15 +101,15 @@ final class TLSSession: TransportSecurity {
         libssl.ERR_clear_error()
         let result = unsafe bytes.withUnsafeBytes { unsafe libssl.SSL_write(ssl, $0.baseAddress, Int32($0.count)) }
         guard result != bytes.count else { return }
-        try check(result, "TLS cannot send")
-        throw TLSFailure(.other, "TLS did not take all bytes")
+        try check(result, subject: "TLS cannot send")
+        throw TLSFailure(.other, description: "TLS did not take all bytes")
     }
 
     func read(into buffer: UnsafeMutableRawBufferPointer) throws(TLSFailure) -> Int {
         libssl.ERR_clear_error()
         let result = unsafe libssl.SSL_read(ssl, buffer.baseAddress, Int32(buffer.count))
         if result > 0 { return Int(result) }
-        try check(result, "TLS cannot receive")
+        try check(result, subject: "TLS cannot receive")
         return 0
     }
 
@@ -135,10 +135,10 @@ final class TLSSession: TransportSecurity {
 
 extension TLSSession {
     /// Throws the error of a result, unless OpenSSL only needs more bytes.
-    private func check(_ result: Int32, _ what: String) throws(TLSFailure) {
+    private func check(_ result: Int32, subject what: String) throws(TLSFailure) {
         switch unsafe libssl.SSL_get_error(ssl, result) {
         case SSL_ERROR_WANT_READ, SSL_ERROR_WANT_WRITE: return
-        case SSL_ERROR_ZERO_RETURN: throw TLSFailure(.closed, "the node closed the connection")
+        case SSL_ERROR_ZERO_RETURN: throw TLSFailure(.closed, description: "the node closed the connection")
         default: throw failure(what)
         }
     }
@@ -153,7 +153,7 @@ extension TLSSession {
         // TLS 1.2 has no alert of its own for a certificate that is missing.
         if kind == .noCommonProtocol, isAskedForCertificate { (kind, hint) = Self.noCertificate }
         let reason = Self.queuedReason() ?? "the node ended the connection"
-        return TLSFailure(kind, "\(what): \(reason)\(hint)")
+        return TLSFailure(kind, description: "\(what): \(reason)\(hint)")
     }
 
     /// Whether a server of TLS 1.2 has asked for a certificate, and this client has none.
@@ -173,19 +173,23 @@ extension TLSSession {
         case X509_V_ERR_HOSTNAME_MISMATCH, X509_V_ERR_IP_ADDRESS_MISMATCH:
             return TLSFailure(
                 .name,
-                "the server's certificate is not for '\(name.printable)' but for \(certificateNames); ?name=HOST in the URL sets the expected name"
+                description:
+                    "the server's certificate is not for '\(name.printable)' but for \(certificateNames); ?name=HOST in the URL sets the expected name"
             )
-        case X509_V_ERR_CERT_HAS_EXPIRED: return TLSFailure(.expired, "the server's certificate has expired")
+        case X509_V_ERR_CERT_HAS_EXPIRED:
+            return TLSFailure(.expired, description: "the server's certificate has expired")
         case X509_V_ERR_CERT_NOT_YET_VALID:
-            return TLSFailure(.notYetValid, "the server's certificate is not valid yet: is this machine's clock right?")
+            return TLSFailure(
+                .notYetValid, description: "the server's certificate is not valid yet: is this machine's clock right?")
         case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY,
             X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE, X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT,
             X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN, X509_V_ERR_CERT_UNTRUSTED:
             return TLSFailure(
                 .unknownAuthority,
-                "no trusted authority signed the server's certificate (\(reason)); add ?ca=FILE to the URL, or "
+                description:
+                    "no trusted authority signed the server's certificate (\(reason)); add ?ca=FILE to the URL, or "
                     + "?accept-any-certificate=unsafe if the hoster publishes no CA")
-        default: return TLSFailure(.other, "the server's certificate is refused: \(reason)")
+        default: return TLSFailure(.other, description: "the server's certificate is refused: \(reason)")
         }
     }
 
@@ -219,7 +223,7 @@ extension TLSSession {
     }
 
     /// Keeps the server's certificate when it is refused. OpenSSL lets it go then, and a message names what it is for.
-    private static func keepRefused(_ isValid: Int32, _ check: OpaquePointer?) -> Int32 {
+    private static func keepRefused(_ isValid: Int32, check: OpaquePointer?) -> Int32 {
         guard isValid == 0,
             let ssl = unsafe OpaquePointer(
                 libssl.X509_STORE_CTX_get_ex_data(check, libssl.SSL_get_ex_data_X509_STORE_CTX_idx())),

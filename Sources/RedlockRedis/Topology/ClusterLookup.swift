@@ -73,7 +73,7 @@ final class ClusterLookup: Lookup {
 
     private func use(_ map: SlotMap, from member: NodeAddress) throws(LinkFailure) {
         guard let owner = map.owner(of: keys.slot) else {
-            throw LinkFailure("\(member) knows no member that serves the hash slot \(keys.slot)", .notReady)
+            throw LinkFailure("\(member) knows no member that serves the hash slot \(keys.slot)", kind: .notReady)
         }
         known.members = map.members
         var servers = Servers(primary: address.server(owner), informant: member)

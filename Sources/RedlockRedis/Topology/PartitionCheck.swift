@@ -25,7 +25,7 @@ enum PartitionCheck {
         return (isReadOnly ? [] : [store]) + [["GET"].words + [keys.partitionCount]]
     }
 
-    static func verdict(_ replies: Result<[Reply], LinkFailure>, _ keys: KeySpace) -> Verdict {
+    static func verdict(_ replies: Result<[Reply], LinkFailure>, keys: KeySpace) -> Verdict {
         let all: [Reply]
         do { all = try replies.get() } catch { return .unknown(error) }
         switch all.last {
@@ -42,7 +42,7 @@ enum PartitionCheck {
             return .unknown(
                 LinkFailure(
                     "its key \(Partition.countKey): \(error ?? "no number")",
-                    all.contains(where: \.isDenial) ? .denied : .notReady))
+                    kind: all.contains(where: \.isDenial) ? .denied : .notReady))
         }
     }
 }

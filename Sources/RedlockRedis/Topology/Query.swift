@@ -45,7 +45,7 @@ final class Query {
             let hint =
                 socket.wasOpen && replies.isEmpty && address.tls == nil
                 ? "; if it expects TLS, begin the URL with rediss" : ""
-            answer(.failure(LinkFailure("\(address.endpoint): \(reason)\(hint)", kind)))
+            answer(.failure(LinkFailure("\(address.endpoint): \(reason)\(hint)", kind: kind)))
         }
     }
 
@@ -79,7 +79,7 @@ struct LinkFailure: Error, Equatable {
     let reason: String
     let kind: Outage
 
-    init(_ reason: String, _ kind: Outage) { (self.reason, self.kind) = (reason, kind) }
+    init(_ reason: String, kind: Outage) { (self.reason, self.kind) = (reason, kind) }
 }
 
 extension [String] {

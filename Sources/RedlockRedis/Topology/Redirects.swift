@@ -55,7 +55,7 @@ final class Redirects: ReplySource {
             }
             if case .error(let text) = reply, text.hasPrefix("MOVED ") || text.hasPrefix("CLUSTERDOWN ") {
                 onReplies?(self)
-                return source.end("it does not serve the hash slot (\(text))", .notReady)
+                return source.end("it does not serve the hash slot (\(text))", kind: .notReady)
             }
             if let endpoint = redirect(in: reply), let command = entry.command.take() {
                 send(command, to: endpoint, for: entry)

@@ -39,7 +39,7 @@ final class SentinelLookup: Lookup {
         let questions = ["GET-MASTER-ADDR-BY-NAME", "CKQUORUM", "MASTER"].map { ["SENTINEL", $0, name].words }
         for (index, sentinel) in address.members.enumerated() where self.finish != nil {
             known.sentinel(at: index).ask(questions, at: address.sentinel(sentinel), by: known.connectors) { [self] in
-                count($0, of: sentinel)
+                record($0, of: sentinel)
             }
         }
     }
@@ -50,7 +50,7 @@ final class SentinelLookup: Lookup {
         for query in subscriptions { query.close() }
     }
 
-    private func count(_ replies: Result<[Reply], LinkFailure>, of sentinel: NodeAddress.Endpoint) {
+    private func record(_ replies: Result<[Reply], LinkFailure>, of sentinel: NodeAddress.Endpoint) {
         do throws(LinkFailure) {
             named.append(try servers(in: try replies.get(), of: sentinel))
         } catch {
@@ -67,18 +67,18 @@ final class SentinelLookup: Lookup {
             // A minority that denies this client does not keep it out.
             let isDenied = failures.count { $0.kind == .denied } > all - needed
             let kind = isDenied ? .denied : failures.first { $0.kind != .denied }?.kind ?? .notReady
-            finish.take()?(.failure(LinkFailure(reason, kind)))
+            finish.take()?(.failure(LinkFailure(reason, kind: kind)))
         }
     }
 
     private func servers(in replies: [Reply], of sentinel: NodeAddress.Endpoint) throws(LinkFailure) -> Servers {
         let primary = try primary(in: replies[0], of: sentinel).get()
         guard let reached = Self.usableSentinels(in: replies[1]), case .list(let fields) = replies[2],
-            let others = NodeFactsReader.setting("num-other-sentinels", fields).flatMap({ UInt16($0) }),
-            let replicas = NodeFactsReader.setting("num-slaves", fields).flatMap({ UInt16($0) })
+            let others = NodeFactsReader.setting("num-other-sentinels", words: fields).flatMap({ UInt16($0) }),
+            let replicas = NodeFactsReader.setting("num-slaves", words: fields).flatMap({ UInt16($0) })
         else {
             let advice = "add +sentinel|ckquorum +sentinel|master to its user's ACL"
-            throw LinkFailure("\(sentinel): cannot check that it reaches the other Sentinels; \(advice)", .denied)
+            throw LinkFailure("\(sentinel): cannot check that it reaches the other Sentinels; \(advice)", kind: .denied)
         }
         var servers = Servers(primary: address.server(primary), informant: address.sentinel(sentinel))
         if reached <= others / 2 { servers.requiredReplicas = Int(replicas) }
@@ -111,7 +111,7 @@ final class SentinelLookup: Lookup {
             case .error(let text): text
             default: "its reply is not an address"
             }
-        return .failure(LinkFailure("\(sentinel): \(reason)", reply.turnsAway ? .turnedAway : .denied))
+        return .failure(LinkFailure("\(sentinel): \(reason)", kind: reply.turnsAway ? .turnedAway : .denied))
     }
 
     /// The message is `NAME OLD-HOST OLD-PORT NEW-HOST NEW-PORT`.

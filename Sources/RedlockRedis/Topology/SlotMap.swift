@@ -19,10 +19,10 @@ struct SlotMap {
     /// - Parameter sender: The member that was asked.
     init(_ reply: Reply, from sender: NodeAddress.Endpoint) throws(LinkFailure) {
         if case .error(let text) = reply {
-            throw LinkFailure("\(sender): CLUSTER SLOTS: \(text)", reply.isDenial ? .denied : .turnedAway)
+            throw LinkFailure("\(sender): CLUSTER SLOTS: \(text)", kind: reply.isDenial ? .denied : .turnedAway)
         }
         guard case .list(let entries) = reply else {
-            throw LinkFailure("\(sender): the reply to CLUSTER SLOTS is not a list", .turnedAway)
+            throw LinkFailure("\(sender): the reply to CLUSTER SLOTS is not a list", kind: .turnedAway)
         }
         var all = Set<Member>()
         for entry in entries {
@@ -57,7 +57,8 @@ extension SlotMap.Member {
         let host = if case .text(let text) = parts[0] { text } else { "" }
         guard let endpoint = NodeAddress.Endpoint(host: host, port: String(port), from: sender) else { return nil }
         self.endpoint = endpoint
-        hostName = if case .list(let words) = parts.last { NodeFactsReader.setting("hostname", words) } else { nil }
+        hostName =
+            if case .list(let words) = parts.last { NodeFactsReader.setting("hostname", words: words) } else { nil }
     }
 }
 

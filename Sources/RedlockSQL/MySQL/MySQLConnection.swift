@@ -78,7 +78,7 @@ internal import RedlockIO
         unsafe text = nil
     }
 
-    private func end(_ reason: String, _ kind: Outage) {
+    private func end(_ reason: String, kind: Outage) {
         close(discardUnsent: true)
         handler(.closed(reason: reason, kind: kind))
     }
@@ -92,7 +92,7 @@ extension MySQLConnection {
             guard case .dialling = phase else { return }
             switch outcome {
             case .success(let handle): prepare(handle)
-            case .failure(let failure): end(failure.reason, failure.kind)
+            case .failure(let failure): end(failure.reason, kind: failure.kind)
             }
         }
     }
@@ -101,11 +101,12 @@ extension MySQLConnection {
         phase = .preparing
         self.handle = handle
         do throws(EventLoop.SystemError) {
-            socket = try ForeignSocket(unsafe libmariadb.mysql_get_socket(handle.pointer), .read, loop: loop) {
+            socket = try ForeignSocket(unsafe libmariadb.mysql_get_socket(handle.pointer), interest: .read, loop: loop)
+            {
                 [self] in ready()
             }
         } catch {
-            return end(error.description, .unreachable)
+            return end(error.description, kind: .unreachable)
         }
         dialect.isMariaDB = unsafe libmariadb.mariadb_connection(handle.pointer) != 0
         let texts = MySQLStatements.settings + MySQLStatements.permissions
@@ -123,7 +124,7 @@ extension MySQLConnection {
         var texts = ["START TRANSACTION", MySQLStatements.server]
         var owners: [Int?] = [nil, nil]
         for (index, statement) in statements.enumerated() {
-            let own = MySQLStatements.texts(for: statement, dialect)
+            let own = MySQLStatements.texts(for: statement, dialect: dialect)
             texts += own
             owners += own.map { _ in index }
         }
@@ -145,7 +146,7 @@ extension MySQLConnection {
     /// The socket is ready for what a call waits for.
     private func ready() {
         // Nothing was asked, so it is the end: the server stops, or the connection was idle for too long.
-        guard call != nil else { return end("the server closed the connection", .unreachable) }
+        guard call != nil else { return end("the server closed the connection", kind: .unreachable) }
         work(isStart: false)
     }
 
@@ -153,14 +154,14 @@ extension MySQLConnection {
     private func work(isStart: Bool) {
         var isStart = isStart
         while let call, let handle {
-            let outcome = unsafe proceed(with: call, isStart, handle.pointer)
+            let outcome = unsafe proceed(with: call, isStart: isStart, connection: handle.pointer)
             guard outcome.status == 0 else {
                 waited = outcome.status & (MYSQL_WAIT_READ | MYSQL_WAIT_WRITE)
                 socket?.change(to: outcome.status & MYSQL_WAIT_WRITE != 0 ? .readAndWrite : .read)
                 return
             }
             guard !outcome.hasFailed else { return fail(handle.message) }
-            self.call = unsafe next(after: call, handle.pointer)
+            self.call = unsafe next(after: call, connection: handle.pointer)
             isStart = true
         }
         socket?.change(to: .read)
@@ -169,7 +170,7 @@ extension MySQLConnection {
 
     /// Begins a call, or goes on with it. The status says what it waits for; 0 if it is done.
     private func proceed(
-        with call: Call, _ isStart: Bool, _ connection: UnsafeMutablePointer<MYSQL>
+        with call: Call, isStart: Bool, connection: UnsafeMutablePointer<MYSQL>
     ) -> (status: Int32, hasFailed: Bool) {
         var error: Int32 = 0
         switch call {
@@ -199,7 +200,7 @@ extension MySQLConnection {
     }
 
     /// The call that follows; nil after the last result.
-    private func next(after call: Call, _ connection: UnsafeMutablePointer<MYSQL>) -> Call? {
+    private func next(after call: Call, connection: UnsafeMutablePointer<MYSQL>) -> Call? {
         if call != .storeResult {
             if unsafe libmariadb.mysql_field_count(connection) > 0 { return .storeResult }
             keep(SQLResult(changed: Int(UInt32(exactly: unsafe libmariadb.mysql_affected_rows(connection)) ?? 0)))
@@ -234,12 +235,12 @@ extension MySQLConnection {
             // The handshake says why.
             finish()
         case .preparing where !message.isOfConnection:
-            end(message.failure(of: nil).reason, message.failure(of: nil).outage)
+            end(message.failure(of: nil).reason, kind: message.failure(of: nil).outage)
         case .running where !message.isOfConnection:
             phase = .undoing(message.failure(of: owners.first.flatMap { $0 }))
             query(["ROLLBACK"], owners: [nil])
         default:
-            end(message.outage.reason, message.outage.kind)
+            end(message.outage.reason, kind: message.outage.kind)
         }
     }
 }

@@ -20,7 +20,7 @@ internal import RedlockPlatform
     /// - Parameter name: Names the connection on the server.
     static func connect(to address: NodeAddress, name: String, blocks: Bool = false) throws(DialFailure) -> MySQLHandle
     {
-        if let failure = libmariadbLibrary.failure { throw DialFailure(failure, .turnedAway) }
+        if let failure = libmariadbLibrary.failure { throw DialFailure(failure, kind: .turnedAway) }
         guard case .tcp(let host, let port) = address.endpoint, isReady, let pointer = libmariadb.mysql_init(nil) else {
             throw DialFailure("out of memory")
         }
@@ -33,10 +33,10 @@ internal import RedlockPlatform
             // The library says only that it could not connect.
             let isRefused =
                 [2_002, 2_003].contains(handle.message.code) && SocketAddress.isRefused(host: host, port: port)
-            throw isRefused ? DialFailure("Connection refused", .refused) : handle.message.outage
+            throw isRefused ? DialFailure("Connection refused", kind: .refused) : handle.message.outage
         }
         guard unsafe address.tls == nil || libmariadb.mysql_get_ssl_cipher(pointer) != nil else {
-            throw DialFailure("the server does not offer TLS", .denied)
+            throw DialFailure("the server does not offer TLS", kind: .denied)
         }
         return handle
     }

@@ -22,10 +22,11 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
     var outage: DialFailure {
         // CR_SSL_CONNECTION_ERROR also covers a connection that breaks during the handshake.
         let isTLSMismatch = code == 2_026 && ["certificate", "does not support"].contains(where: text.contains)
-        guard !isOfLibrary else { return DialFailure(text.printable, isTLSMismatch ? .denied : .unreachable) }
+        guard !isOfLibrary else { return DialFailure(text.printable, kind: isTLSMismatch ? .denied : .unreachable) }
         // Three kinds of denied access, an unknown database, and a locked account on MySQL and on MariaDB.
         let isDenied = [1_044, 1_045, 1_698, 1_049, 3_118, 4_151].contains(code)
-        return DialFailure(failure(of: nil).reason, isOfConnection ? .unreachable : isDenied ? .denied : .turnedAway)
+        return DialFailure(
+            failure(of: nil).reason, kind: isOfConnection ? .unreachable : isDenied ? .denied : .turnedAway)
     }
 
     func failure(of statement: Int?) -> SQLFailure {

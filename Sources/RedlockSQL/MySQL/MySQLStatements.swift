@@ -63,22 +63,24 @@ enum MySQLStatements {
     }
 
     /// The texts for a statement. Its result has the columns of all rows, and the number of all rows that were changed.
-    static func texts(for statement: SQLStatement, _ dialect: Dialect) -> [String] {
+    static func texts(for statement: SQLStatement, dialect: Dialect) -> [String] {
         switch statement {
         case .acquire(let key, let ownerID, let milliseconds, let label, let isContended):
-            take(literal(key), values(ownerID, milliseconds, label), isContended: isContended)
+            take(
+                literal(key), values: values(ownerID, milliseconds: milliseconds, label: label),
+                isContended: isContended)
                 + ["SELECT 1 FROM redlock WHERE resource = \(literal(key)) AND token = '\(ownerID)'"]
         case .together(let changes):
             together(changes)
         case .extend(let key, let ownerID, let milliseconds):
-            ["UPDATE redlock SET expires = GREATEST(expires, \(end(milliseconds))) WHERE \(own(key, ownerID))"]
+            ["UPDATE redlock SET expires = GREATEST(expires, \(end(milliseconds))) WHERE \(own(key, ownerID: ownerID))"]
         case .shorten(let key, let ownerID, let milliseconds):
-            ["UPDATE redlock SET expires = \(end(milliseconds)) WHERE \(own(key, ownerID))"]
+            ["UPDATE redlock SET expires = \(end(milliseconds)) WHERE \(own(key, ownerID: ownerID))"]
         case .raise(let key, let ownerID, let number):
             // A table that is being changed cannot be read, but a copy of its row can.
             [
                 """
-                UPDATE redlock SET number = \(number) WHERE \(own(key, ownerID)) AND IF(number > 0, number, COALESCE(
+                UPDATE redlock SET number = \(number) WHERE \(own(key, ownerID: ownerID)) AND IF(number > 0, number, COALESCE(
                 (SELECT number FROM (SELECT number FROM redlock WHERE resource = '') AS line), 0)) < \(number)
                 """
             ]
@@ -94,7 +96,7 @@ enum MySQLStatements {
             ["\(freeing) WHERE resource = \(literal(key)) AND token = '\(ownerID)'"]
         case .free(let key, let ownerID):
             // A DELETE would cause deadlocks with clients that insert the same key.
-            ["\(freeing) WHERE \(own(key, ownerID))"]
+            ["\(freeing) WHERE \(own(key, ownerID: ownerID))"]
         case .write(let key, let value, let milliseconds):
             [
                 "\(insert) VALUES (\(literal(key)), '', '1970-01-01', '') ON DUPLICATE KEY UPDATE token = token",
@@ -125,7 +127,7 @@ enum MySQLStatements {
             [
                 findPage(after: cursor),
                 deletePage(after: cursor, where: "number = 0 AND expires < UTC_TIMESTAMP(6) - INTERVAL 10 SECOND"),
-            ].map { limited($0, dialect) } + ["SELECT HEX(@last)"]
+            ].map { limited($0, dialect: dialect) } + ["SELECT HEX(@last)"]
         case .subscribers, .subscribe, .unsubscribe:
             preconditionFailure("MariaDB has no channels")
         }
@@ -142,11 +144,11 @@ enum MySQLStatements {
         "UTC_TIMESTAMP(6) + INTERVAL \(milliseconds * 1_000) MICROSECOND"
     }
 
-    private static func own(_ key: [UInt8], _ ownerID: OwnerID) -> String {
+    private static func own(_ key: [UInt8], ownerID: OwnerID) -> String {
         "resource = \(literal(key)) AND token = '\(ownerID)' AND expires > UTC_TIMESTAMP(6)"
     }
 
-    private static func values(_ ownerID: OwnerID, _ milliseconds: Int64, _ label: String) -> String {
+    private static func values(_ ownerID: OwnerID, milliseconds: Int64, label: String) -> String {
         "'\(ownerID)', \(end(milliseconds)), \(literal(label.utf8))"
     }
 
@@ -171,7 +173,9 @@ enum MySQLStatements {
         }
         let rows = changes.map {
             let rest =
-                $0.isAcquire ? values($0.ownerID, $0.milliseconds, $0.label) : "'\($0.ownerID)', '1970-01-01', ''"
+                $0.isAcquire
+                ? values($0.ownerID, milliseconds: $0.milliseconds, label: $0.label)
+                : "'\($0.ownerID)', '1970-01-01', ''"
             return "(\(literal($0.key)), \(rest))"
         }
         let change = "\(insert) VALUES \(rows.joined(separator: ",")) \(update)"
@@ -182,7 +186,7 @@ enum MySQLStatements {
     /// is taking is left to that client.
     ///
     /// - Parameter values: The owner ID, the expiry and the holder.
-    private static func take(_ key: String, _ values: String, isContended: Bool) -> [String] {
+    private static func take(_ key: String, values: String, isContended: Bool) -> [String] {
         guard isContended else { return ["\(insert) VALUES (\(key), \(values)) \(update)"] }
         // A variable joins the statements: an UPDATE of a join can crash MariaDB 10.11.
         return [
@@ -238,7 +242,7 @@ enum MySQLStatements {
     }
 
     /// Gives a statement half of the time of a clean-up. MySQL can limit only a SELECT.
-    private static func limited(_ text: String, _ dialect: Dialect) -> String {
+    private static func limited(_ text: String, dialect: Dialect) -> String {
         let milliseconds = Cleaning.longestMilliseconds / 2
         if dialect.isMariaDB { return "SET STATEMENT max_statement_time = \(Double(milliseconds) / 1_000) FOR \(text)" }
         let select = "SELECT"

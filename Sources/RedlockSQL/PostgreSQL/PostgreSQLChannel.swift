@@ -52,7 +52,9 @@ struct PostgreSQLSubscriptions {
         let channel = PostgreSQLChannel(key)
         keys[channel.name] = key
         if countedKeys.count < Self.counted { countedKeys.insert(key) }
-        return [.text("LISTEN \"\(channel.name)\""), locks("lock", channel, isCounted: countedKeys.contains(key))]
+        return [
+            .text("LISTEN \"\(channel.name)\""), locks("lock", channel: channel, isCounted: countedKeys.contains(key)),
+        ]
     }
 
     mutating func remove(_ key: [UInt8]) -> [PostgreSQLCall] {
@@ -60,11 +62,11 @@ struct PostgreSQLSubscriptions {
         let unlisten = PostgreSQLCall.text("UNLISTEN \"\(channel.name)\"")
         // A subscription that was refused has no lock.
         guard keys.removeValue(forKey: channel.name) != nil else { return [unlisten] }
-        return [unlisten, locks("unlock", channel, isCounted: countedKeys.remove(key) != nil)]
+        return [unlisten, locks("unlock", channel: channel, isCounted: countedKeys.remove(key) != nil)]
     }
 
     /// The server counts how often a connection has locked a number, in one entry of its table.
-    private func locks(_ verb: String, _ channel: PostgreSQLChannel, isCounted: Bool) -> PostgreSQLCall {
+    private func locks(_ verb: String, channel: PostgreSQLChannel, isCounted: Bool) -> PostgreSQLCall {
         return .text(
             "SELECT pg_advisory_\(verb)_shared($1::bigint)",
             [.text(String(isCounted ? channel.number : PostgreSQLChannel.anyChannel))])

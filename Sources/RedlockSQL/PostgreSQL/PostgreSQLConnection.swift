@@ -72,7 +72,7 @@ internal import RedlockIO
         handle = nil
     }
 
-    private func end(_ reason: String, _ kind: Outage) {
+    private func end(_ reason: String, kind: Outage) {
         guard phase != .closed else { return }
         close(discardUnsent: true)
         handler(.closed(reason: reason, kind: kind))
@@ -86,7 +86,7 @@ extension PostgreSQLConnection {
         connector.dial(address) { [self] outcome in
             switch outcome {
             case .success(let handle): discover(handle)
-            case .failure(let failure): end(failure.reason, failure.kind)
+            case .failure(let failure): end(failure.reason, kind: failure.kind)
             }
         }
     }
@@ -94,9 +94,11 @@ extension PostgreSQLConnection {
     private func discover(_ handle: PostgreSQLHandle) {
         (phase, self.handle) = (.discovering, handle)
         do throws(EventLoop.SystemError) {
-            socket = try ForeignSocket(unsafe libpq.PQsocket(connection), .read, loop: loop) { [self] in ready() }
+            socket = try ForeignSocket(unsafe libpq.PQsocket(connection), interest: .read, loop: loop) { [self] in
+                ready()
+            }
         } catch {
-            return end(error.description, .unreachable)
+            return end(error.description, kind: .unreachable)
         }
         guard unsafe libpq.PQsetnonblocking(connection, 1) == 0, unsafe libpq.PQenterPipelineMode(connection) == 1
         else {
@@ -230,7 +232,7 @@ extension PostgreSQLConnection {
             committed()
         case PGRES_COPY_IN, PGRES_COPY_OUT, PGRES_COPY_BOTH:
             // libpq would return this result for ever.
-            end("it answered with a COPY", .turnedAway)
+            end("it answered with a COPY", kind: .turnedAway)
         case PGRES_PIPELINE_ABORTED:
             break
         default:
@@ -241,9 +243,11 @@ extension PostgreSQLConnection {
 
     private func committed() {
         isRunning = false
-        guard failure != nil || expected.isEmpty else { return end("it answered too few statements", .turnedAway) }
+        guard failure != nil || expected.isEmpty else {
+            return end("it answered too few statements", kind: .turnedAway)
+        }
         if phase == .open { return handler(failure.map { .rolledBack($0) } ?? .committed(results, server: server)) }
-        if let failure { return end(failure.reason, failure.outage) }
+        if let failure { return end(failure.reason, kind: failure.outage) }
         if phase == .discovering { return prepare(results[0]) }
         phase = .open
         handler(.opened)
@@ -253,7 +257,7 @@ extension PostgreSQLConnection {
         guard phase != .closed else { return }
         let text = failure?.reason ?? (unsafe String(cString: libpq.PQerrorMessage(connection)!))
         let outage = PostgreSQLMessage.outage(text)
-        end(outage.reason, outage.kind)
+        end(outage.reason, kind: outage.kind)
     }
 }
 

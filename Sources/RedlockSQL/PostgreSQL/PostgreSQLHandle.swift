@@ -23,7 +23,7 @@ internal import RedlockCore
     ///
     /// - Parameter name: Names the connection on the server.
     static func connect(to address: NodeAddress, name: String) throws(DialFailure) -> PostgreSQLHandle {
-        if let failure = libpqLibrary.failure { throw DialFailure(failure, .turnedAway) }
+        if let failure = libpqLibrary.failure { throw DialFailure(failure, kind: .turnedAway) }
         guard !address.otherMembers.isEmpty else { return try connect(toHost: address, name: name, timeout: timeout) }
         var host = address
         if [nil, "any"].contains(host.libpqOptions["target_session_attrs"]) {
@@ -39,7 +39,7 @@ internal import RedlockCore
         }
         let reasons = zip(address.members, failures).map { "\($0): \($1.reason)" }
         throw DialFailure(
-            reasons.joined(separator: "; "), failures.contains { $0.kind == .denied } ? .denied : .unreachable)
+            reasons.joined(separator: "; "), kind: failures.contains { $0.kind == .denied } ? .denied : .unreachable)
     }
 
     private static func connect(toHost address: NodeAddress, name: String, timeout: Int32) throws(DialFailure)

@@ -9,17 +9,17 @@ enum PostgreSQLMessage {
     static func outage(_ text: String) -> DialFailure {
         let line = text.split(whereSeparator: \.isNewline).first.map(String.init) ?? "the connection was lost"
         guard let mark = ["FATAL:  ", "ERROR:  "].compactMap({ line.firstRange(of: $0)?.upperBound }).first else {
-            if mismatches.contains(where: line.contains) { return DialFailure(line.excerpt(), .denied) }
-            return DialFailure(line.excerpt(), text.contains("Connection refused") ? .refused : .unreachable)
+            if mismatches.contains(where: line.contains) { return DialFailure(line.excerpt(), kind: .denied) }
+            return DialFailure(line.excerpt(), kind: text.contains("Connection refused") ? .refused : .unreachable)
         }
         let code = line[mark...].prefix(5)
         let reason = "PostgreSQL: " + line[mark...].dropFirst(7).excerpt()
         switch code {
         // Starting, recovering or shutting down: it serves nobody.
-        case "57P03": return DialFailure(reason, .notReady)
-        case "57P01", "57P02": return DialFailure(reason, .unreachable)
-        case "28000", "28P01", "3D000", "42501": return DialFailure(reason, .denied)
-        default: return DialFailure(reason, .turnedAway)
+        case "57P03": return DialFailure(reason, kind: .notReady)
+        case "57P01", "57P02": return DialFailure(reason, kind: .unreachable)
+        case "28000", "28P01", "3D000", "42501": return DialFailure(reason, kind: .denied)
+        default: return DialFailure(reason, kind: .turnedAway)
         }
     }
 

@@ -17,7 +17,7 @@ extension EtcdServer: StoreServer {
     /// Carries out operations in one transaction. Returns the responses; nil if the server does not answer.
     @discardableResult
     private func change(if conditions: [JSON] = [], _ operations: [JSON]) -> [JSON]? {
-        try? ask("/v3/kv/txn", EtcdRequest.transaction(if: conditions, operations)).responses
+        try? ask("/v3/kv/txn", request: EtcdRequest.transaction(if: conditions, success: operations)).responses
     }
 
     private func pair(_ key: [UInt8]) -> EtcdPair? { change([EtcdRequest.range(key)])?.first?.pair }
@@ -37,7 +37,7 @@ extension EtcdServer: StoreServer {
 
     func lifetime(of key: String) -> Duration {
         guard let lease = pair(Self.place(key))?.lease,
-            let answer = try? ask("/v3/lease/timetolive", .record(["ID": .string(String(lease))]))
+            let answer = try? ask("/v3/lease/timetolive", request: .record(["ID": .string(String(lease))]))
         else { return .zero }
         return .seconds(answer.integer("TTL") ?? 0)
     }
@@ -46,9 +46,11 @@ extension EtcdServer: StoreServer {
     @discardableResult
     func occupy(_ key: String, for time: Duration) -> String {
         let seconds = Int64((time / .seconds(1)).rounded(.up))
-        let lease = (try? ask("/v3/lease/grant", .record(["TTL": .string(String(seconds))])))?.integer("ID")
+        let lease = (try? ask("/v3/lease/grant", request: .record(["TTL": .string(String(seconds))])))?.integer("ID")
         let place = Self.place(key)
-        change(if: [EtcdRequest.isMissing(place)], [EtcdRequest.put(place, [UInt8]("other".utf8), lease: lease ?? 0)])
+        change(
+            if: [EtcdRequest.isMissing(place)],
+            [EtcdRequest.put(place, value: [UInt8]("other".utf8), lease: lease ?? 0)])
         return "other"
     }
 
@@ -65,19 +67,19 @@ extension EtcdServer: StoreServer {
     }
 
     func setLowWaterMark(to number: Int64) { setNumber(EtcdKeys.lowWaterMark, number) }
-    func setLowWaterMark(text: String) { change([EtcdRequest.put(EtcdKeys.lowWaterMark, [UInt8](text.utf8))]) }
+    func setLowWaterMark(text: String) { change([EtcdRequest.put(EtcdKeys.lowWaterMark, value: [UInt8](text.utf8))]) }
 
     private func setNumber(_ key: [UInt8], _ number: Int64) {
         let text = String(number)
         let digits = String(repeating: "0", count: 19 - text.count) + text
-        change([EtcdRequest.put(key, [UInt8](digits.utf8))])
+        change([EtcdRequest.put(key, value: [UInt8](digits.utf8))])
     }
 
     func forgetScripts() {}
     func subscribers(to key: String) -> Int? { nil }
 
     func transactionCount() throws -> Int64? {
-        try ask("/v3/kv/txn", EtcdRequest.transaction([]))["header"]?.integer("revision")
+        try ask("/v3/kv/txn", request: EtcdRequest.transaction(success: []))["header"]?.integer("revision")
     }
 
     func start() async throws { try await onOwnThread { Result { try self.launch() } }.get() }
@@ -92,7 +94,7 @@ extension EtcdServer: StoreServer {
     func accept() { setAlarm("DEACTIVATE") }
 
     private func setAlarm(_ action: String) {
-        _ = try? ask("/v3/maintenance/alarm", .record(["action": .string(action), "alarm": "NOSPACE"]))
+        _ = try? ask("/v3/maintenance/alarm", request: .record(["action": .string(action), "alarm": "NOSPACE"]))
     }
 }
 #endif

@@ -16,7 +16,7 @@ extension LocalServer {
         #if Etcd
         // The key redlock/identity and the value restored, in base64.
         let put = JSON.record(["key": "cmVkbG9jay9pZGVudGl0eQ==", "value": "cmVzdG9yZWQ="])
-        try (self as? EtcdServer)?.ask("/v3/kv/put", put)
+        try (self as? EtcdServer)?.ask("/v3/kv/put", request: put)
         #endif
     }
 

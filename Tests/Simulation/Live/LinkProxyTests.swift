@@ -75,10 +75,10 @@ struct LinkProxyTests {
             let network = try Network()
             let client = try network.client()
             #expect(client.command("PING") == .status("PONG"))
-            network.proxy.block(0, .toClient)
+            network.proxy.block(0, direction: .toClient)
             #expect(client.command("SET", "key", "value") == nil, "the answer does not come")
             #expect(network.node.command("GET", "key") == .string("value"), "the command did")
-            network.proxy.unblock(0, .toClient)
+            network.proxy.unblock(0, direction: .toClient)
             #expect(try network.client().command("GET", "key") == .string("value"))
         }
     }

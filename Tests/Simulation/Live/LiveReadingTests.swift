@@ -50,7 +50,7 @@ struct LiveReadingTests {
         }
 
         func verdict() -> LiveVerdict {
-            LiveReading(schedule, start: 0, end: time(10_000), records: records, looks: looks).checked()
+            LiveReading(schedule, start: 0, end: time(10_000), records: records, looks: looks).check()
         }
     }
 

@@ -66,7 +66,7 @@ private struct Wire {
         case .timeToLive(let lease): if answersQuestions { queue.endQuestion(about: lease, seconds: 2) }
         case .transaction where revocations > 0:
             revocations -= 1
-            queue.failTransaction(.other, "lease not found", isLeaseMissing: true, at: now * 1_000_000)
+            queue.failTransaction(.other, reason: "lease not found", isLeaseMissing: true, at: now * 1_000_000)
         case .transaction(let requests):
             queue.endTransaction(requests.map(result), revision: 1, date: 0, at: now * 1_000_000)
         }

@@ -7,7 +7,7 @@ struct PlatformTests {
     @Test("closes a new socket on exec, and lets it block only if that was asked for", arguments: [false, true])
     func socketFlags(blocks: Bool) throws {
         let pair = try #require(makeSocketPair(blocks: blocks))
-        for descriptor in [pair.0, pair.1, makeSocket(AF_INET, .stream, blocks: blocks)] {
+        for descriptor in [pair.0, pair.1, makeSocket(AF_INET, kind: .stream, blocks: blocks)] {
             #expect(fcntl(descriptor, F_GETFD) == FD_CLOEXEC)
             #expect((fcntl(descriptor, F_GETFL) & O_NONBLOCK == 0) == blocks)
             close(descriptor)

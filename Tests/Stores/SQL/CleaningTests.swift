@@ -8,12 +8,12 @@ struct CleaningTests {
     func few() throws {
         var cleaning = Cleaning()
         #expect(cleaning.begin(isIdle: true, at: 0) == nil)
-        cleaning.count([0xab, 0xcd])
+        cleaning.recordWrite([0xab, 0xcd])
         #expect(cleaning.begin(isIdle: false, at: 0) == nil, "commands come first")
         let place = cleaning.begin(isIdle: true, at: 0)
         #expect(["", "ab", "abcd"].contains(place))
         cleaning.end(at: "ff")
-        cleaning.count([1])
+        cleaning.recordWrite([1])
         #expect(cleaning.begin(isIdle: true, at: Cleaning.interval - 1) == nil)
         #expect(cleaning.begin(isIdle: true, at: Cleaning.interval) == "ff")
         #expect(cleaning.begin(isIdle: true, at: 5 * Cleaning.interval) == nil, "an idle client sends nothing")
@@ -22,10 +22,10 @@ struct CleaningTests {
     @Test("After a clean-up that failed there is a pause, and no more than two follow each other at its end")
     func pause() {
         var cleaning = Cleaning()
-        cleaning.count([1])
+        cleaning.recordWrite([1])
         let place = cleaning.begin(isIdle: true, at: 0)
         cleaning.fail(at: 0)
-        for _ in 0..<10_000 { cleaning.count([2]) }
+        for _ in 0..<10_000 { cleaning.recordWrite([2]) }
         #expect(cleaning.begin(isIdle: true, at: Cleaning.pause - 1) == nil)
         #expect((0..<3).map { _ in cleaning.begin(isIdle: false, at: Cleaning.pause) } == [place, place, nil])
     }
@@ -35,7 +35,7 @@ struct CleaningTests {
         var cleaning = Cleaning()
         var rows = 0
         for _ in 0..<10_000 {
-            cleaning.count([1])
+            cleaning.recordWrite([1])
             if cleaning.begin(isIdle: false, at: 0) != nil { rows += Cleaning.pageRows }
         }
         #expect(rows == 20_000)

@@ -34,7 +34,7 @@ struct SQLBatchTests {
     private static func apart(_ keys: [String]) -> SQLBatch {
         var batch = SQLBatch(keys.map { Self.script(.verb(.acquire(milliseconds: 9)), $0) })
         #expect(Self.keys(batch) == [keys.joined()])
-        batch.failed(SQLFailure(scope: .statement, statement: 0, reason: "one of them"))
+        batch.recordFailure(SQLFailure(scope: .statement, statement: 0, reason: "one of them"))
         #expect(Self.keys(batch) == keys)
         return batch
     }
@@ -47,9 +47,9 @@ struct SQLBatchTests {
         ])
         #expect(Self.keys(batch) == ["ab", "b"])
         let holders = ["62", "\(Self.ownerID)", "0", "61", "\(OwnerID(number: 8))", "0"]
-        batch.succeeded([SQLResult(row: holders), SQLResult(row: ["0"], changed: 1)])
+        batch.recordSuccess([SQLResult(row: holders), SQLResult(row: ["0"], changed: 1)])
         #expect(Self.keys(batch) == ["a"], "only a second transaction asks why a key was refused")
-        batch.succeeded([Self.none, Self.held(5)])
+        batch.recordSuccess([Self.none, Self.held(5)])
         #expect(batch.result == [.granted, .released, .refused()], "in the order of the commands")
     }
 
@@ -63,9 +63,9 @@ struct SQLBatchTests {
     @Test("If a statement fails, its command gets the error, and the others are carried out")
     func failure() {
         var batch = Self.apart(["a", "b", "c"])
-        batch.failed(SQLFailure(scope: .statement, statement: 1, reason: "ERR no"))
+        batch.recordFailure(SQLFailure(scope: .statement, statement: 1, reason: "ERR no"))
         #expect(Self.keys(batch) == ["a", "c"])
-        batch.succeeded([Self.changed, Self.changed])
+        batch.recordSuccess([Self.changed, Self.changed])
         #expect(batch.result == [.granted, .failed(.other, "ERR no"), .granted])
     }
 
@@ -74,10 +74,10 @@ struct SQLBatchTests {
         var batch = Self.apart(["a", "b"])
         let failure = SQLFailure(scope: .passing, statement: 0, reason: "ERR deadlock")
         for _ in 1...3 {
-            batch.failed(failure)
+            batch.recordFailure(failure)
             #expect(Self.keys(batch) == ["a", "b"])
         }
-        batch.failed(failure)
+        batch.recordFailure(failure)
         #expect(Self.keys(batch) == ["b"])
     }
 
@@ -86,13 +86,13 @@ struct SQLBatchTests {
         let failure = SQLFailure(scope: .briefWait, statement: 0, reason: "locked")
         var batch = SQLBatch([Self.script(.verb(.release()), "a")])
         for _ in 1...3 {
-            batch.failed(failure)
+            batch.recordFailure(failure)
             #expect(Self.keys(batch) == ["a"])
         }
-        batch.failed(failure)
+        batch.recordFailure(failure)
         #expect(batch.result == [.failed(.other, "locked")])
         batch = SQLBatch([Self.script(.verb(.extend(milliseconds: 9)), "a")])
-        batch.failed(failure)
+        batch.recordFailure(failure)
         #expect(batch.result == [.failed(.other, "locked")])
     }
 
@@ -107,35 +107,35 @@ struct SQLBatchTests {
         }
         let fresh = SQLBatch([Self.script(.verb(verb), "a")])
         var batch = fresh
-        batch.succeeded(results(Self.none, left: 9))
+        batch.recordSuccess(results(Self.none, left: 9))
         #expect(batch.statements == fresh.statements)
-        batch.succeeded(results(Self.changed, left: 9))
+        batch.recordSuccess(results(Self.changed, left: 9))
         #expect(batch.result == [.granted])
         batch = fresh
-        batch.succeeded(results(Self.none, left: 10))
+        batch.recordSuccess(results(Self.none, left: 10))
         #expect(batch.result == [.granted])
         batch = fresh
-        for _ in 0...SQLBatch.repetitions { batch.succeeded(results(Self.none, left: 9)) }
+        for _ in 0...SQLBatch.repetitions { batch.recordSuccess(results(Self.none, left: 9)) }
         #expect(batch.result == [.failed(.other, "another process was extending the key")])
     }
 
     @Test("If the server can carry out nothing, all commands get the error")
     func server() {
         var batch = Self.apart(["a", "b"])
-        batch.failed(SQLFailure(scope: .server, statement: 0, reason: "READONLY no"))
+        batch.recordFailure(SQLFailure(scope: .server, statement: 0, reason: "READONLY no"))
         #expect(batch.result == [.failed(.other, "READONLY no"), .failed(.other, "READONLY no")])
     }
 
     @Test("A key that another client is taking is asked for again, and then counts as held for 5 ms")
     func undecided() {
         var batch = SQLBatch(["a", "b"].map { Self.script(.verb(.acquire(milliseconds: 9, .contended)), $0) })
-        batch.succeeded([Self.none, Self.none, Self.changed, Self.none])
+        batch.recordSuccess([Self.none, Self.none, Self.changed, Self.none])
         for _ in 1...2 {
             #expect(Self.keys(batch) == ["a"])
-            batch.succeeded([Self.none, Self.none])
+            batch.recordSuccess([Self.none, Self.none])
         }
         #expect(Self.keys(batch) == ["a"])
-        batch.succeeded([Self.none, Self.none])
+        batch.recordSuccess([Self.none, Self.none])
         #expect(batch.result == [.refused(milliseconds: 5), .granted])
     }
 
@@ -144,7 +144,7 @@ struct SQLBatchTests {
         var batch = SQLBatch([
             Self.script(.verb(.acquire(milliseconds: 9, .contended)), "a"), Self.script(.verb(.release()), "a"),
         ])
-        batch.succeeded([Self.none, Self.none, Self.none])
+        batch.recordSuccess([Self.none, Self.none, Self.none])
         #expect(batch.result == [.refused(milliseconds: 5), .missing])
     }
 }

@@ -9,11 +9,11 @@
 
 extension [NodeSession] {
     /// Records which server a node is, after the handshake and before the node is asked anything.
-    mutating func identify(_ node: Int, as name: String?, _ batch: inout Batch) {
+    mutating func identify(_ node: Int, as name: String?, into batch: inout Batch) {
         guard let name else { return }
         self[node].trust.names.recordConnection(
             to: name, at: batch.now, remembering: batch.context.policy.times.recovery)
-        resolveAlias(of: node, &batch)
+        resolveAlias(of: node, into: &batch)
         updateAliases(at: batch.now)
     }
 
@@ -24,7 +24,7 @@ extension [NodeSession] {
     }
 
     /// Checks again whether the server has its vote under another name.
-    mutating func resolveAlias(of node: Int, _ batch: inout Batch) {
+    mutating func resolveAlias(of node: Int, into batch: inout Batch) {
         let now = batch.now
         let known = self[node].trust.alias?.first
         if let known, isShared(node, with: known, at: now) { return }

@@ -52,7 +52,8 @@ struct ClockWatch: Sendable {
     mutating func detectJump(wall: Nanoseconds, sentAt: Instant, at context: borrowing Context) -> Jump? {
         let now = context.now
         let latest = Bounds(
-            least: adjustedOffset(wall, now, context.policy), most: adjustedOffset(wall, sentAt, context.policy))
+            least: adjustedOffset(wall, at: now, policy: context.policy),
+            most: adjustedOffset(wall, at: sentAt, policy: context.policy))
         let longest = context.policy.times.recovery
         // All keys from before the last rise are over.
         if let rise, rise.at + longest <= now {
@@ -85,12 +86,12 @@ struct ClockWatch: Sendable {
         return (rise.at, rise.lowest.lowered(to: latest))
     }
 
-    private func adjustedOffset(_ wall: Nanoseconds, _ instant: Instant, _ policy: Policy) -> Int64 {
-        wall.count - instant.nanoseconds - gain(instant.nanoseconds, policy)
+    private func adjustedOffset(_ wall: Nanoseconds, at instant: Instant, policy: Policy) -> Int64 {
+        wall.count - instant.nanoseconds - gain(instant.nanoseconds, policy: policy)
     }
 
     /// How much a clock may gain in this many nanoseconds.
-    private func gain(_ time: Int64, _ policy: Policy) -> Int64 {
+    private func gain(_ time: Int64, policy: Policy) -> Int64 {
         let (millions, rest) = time.quotientAndRemainder(dividingBy: 1_000_000)
         let rate = Rules.clockGain(partsPerMillion: policy.parameters.driftPartsPerMillion)
         return millions * rate + rest * rate / 1_000_000
@@ -101,10 +102,10 @@ struct ClockWatch: Sendable {
 
 extension NodeTrust {
     /// Compares the node's clock with the client's, and quarantines the node if its clock jumped. Returns that quarantine.
-    mutating func compareClock(_ answer: Answer, sentAt: Instant, _ batch: inout Batch) -> Quarantine? {
+    mutating func compareClock(_ answer: Answer, sentAt: Instant, into batch: inout Batch) -> Quarantine? {
         // A failing server may answer every command with another kind of error for a time.
         if case .failed(let error) = answer, error.kind == .denied || error.kind == .invalid {
-            warn(.clock, .unverified(node: node, error.text), &batch)
+            warn(.clock, report: .unverified(node: node, error.text), into: &batch)
         }
         clock.answeredAt = batch.now
         guard case .clock(let wall) = answer else { return nil }

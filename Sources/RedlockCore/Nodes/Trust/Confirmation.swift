@@ -21,7 +21,7 @@ struct Confirmation: Sendable {
 
     /// Whether a vote counts in a round that has begun at this instant.
     @inline(__always)
-    func covers(_ instant: Instant, _ policy: Policy) -> Bool {
+    func covers(_ instant: Instant, policy: Policy) -> Bool {
         if instant <= reachedAt + policy.confirmationLifetime { return true }
         guard let evidenceAt, instant <= evidenceAt + policy.confirmationLifetime else { return false }
         // After an idle time, the vote waits for the outcome of the dial that is overdue.

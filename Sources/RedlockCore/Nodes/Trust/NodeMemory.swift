@@ -20,7 +20,7 @@ struct NodeMemory: Sendable {
         var cause = NodeRecord.Cause.declaredEmpty
         var noticedAt = Instant.distantPast
 
-        func quarantineEnd(for workload: Workload, _ policy: Policy) -> Instant {
+        func quarantineEnd(for workload: Workload, policy: Policy) -> Instant {
             noticedAt + policy.times.length(after: cause, for: workload)
         }
     }
@@ -47,8 +47,9 @@ struct NodeMemory: Sendable {
     }
 
     /// The last quarantine, which may be over.
-    func quarantine(for workload: Workload, _ policy: Policy) -> Quarantine {
-        Quarantine(.dataLoss(loss.cause), since: loss.noticedAt, until: loss.quarantineEnd(for: workload, policy))
+    func quarantine(for workload: Workload, policy: Policy) -> Quarantine {
+        Quarantine(
+            .dataLoss(loss.cause), since: loss.noticedAt, until: loss.quarantineEnd(for: workload, policy: policy))
     }
 
     /// Whether this is the server that was seen last, and has lost nothing since. True if nothing shows a difference.
@@ -124,10 +125,12 @@ extension NodeFacts {
 
 extension Quarantine {
     /// What a job waits for when its client meets a server for the first time; after that, the recovery; nil after both.
-    package static func atFirstSight(of facts: NodeFacts, at now: Instant, _ parameters: Parameters) -> Quarantine? {
+    package static func atFirstSight(of facts: NodeFacts, at now: Instant, parameters: Parameters) -> Quarantine? {
         var memory = NodeMemory()
         let context = Context(now: now, policy: Policy(parameters))
         _ = memory.observe(facts, isHandshake: true, askedAt: now, lastContact: .distantPast, at: context)
-        return [memory.quarantine(for: .job, context.policy), memory.recovery(context.policy)].first { now < $0.until }
+        return [memory.quarantine(for: .job, policy: context.policy), memory.recovery(context.policy)].first {
+            now < $0.until
+        }
     }
 }

@@ -35,7 +35,7 @@ struct NodeTrust: Sendable {
     /// Whether a vote counts in a round that has begun by this instant.
     @inline(__always)
     func isConfirmed(at instant: Instant, policy: Policy) -> Bool {
-        confirmation.covers(instant, policy) || !needsConfirmation(policy)
+        confirmation.covers(instant, policy: policy) || !needsConfirmation(policy)
     }
 
     /// When a quarantine, an alias or a confirmation runs out.
@@ -52,8 +52,8 @@ struct NodeTrust: Sendable {
     }
 
     /// Why the node grants no new lock at this instant; nil if it does.
-    func quarantine(for workload: Workload, at instant: Instant, _ policy: Policy) -> Quarantine? {
-        var latest = memory.quarantine(for: workload, policy)
+    func quarantine(for workload: Workload, at instant: Instant, policy: Policy) -> Quarantine? {
+        var latest = memory.quarantine(for: workload, policy: policy)
         if let distrust, distrust.until >= latest.until { latest = distrust }
         return instant < latest.until ? latest : nil
     }
@@ -62,7 +62,7 @@ struct NodeTrust: Sendable {
     @inline(__always)
     func grantsCountFrom(for workload: Workload, at context: borrowing Context) -> Instant {
         guard alias == nil else { return .distantFuture }
-        let end = max(memory.loss.quarantineEnd(for: workload, context.policy), distrust?.until ?? .distantPast)
+        let end = max(memory.loss.quarantineEnd(for: workload, policy: context.policy), distrust?.until ?? .distantPast)
         return context.now < end && memory.writeError != nil ? .distantFuture : end
     }
 
@@ -76,13 +76,13 @@ struct NodeTrust: Sendable {
 
     /// Why the node's grant of this command would not count; nil if it would. Inlined, because a call would copy this value.
     @inline(__always)
-    private func reasonNotToCount(_ content: PendingCommand.Content, sentAt: Instant, at now: Instant, _ policy: Policy)
+    private func reasonNotToCount(_ content: PendingCommand.Content, sentAt: Instant, at now: Instant, policy: Policy)
         -> Vote.Failure?
     {
         if let alias { return .sameServer(as: alias.first) }
-        if sentAt < memory.loss.quarantineEnd(for: content.workload, policy), !content.isRenewal {
+        if sentAt < memory.loss.quarantineEnd(for: content.workload, policy: policy), !content.isRenewal {
             if let error = memory.writeError { return .errorReply(error) }
-            return quarantine(for: content.workload, at: sentAt, policy).map { .quarantined($0, at: now) }
+            return quarantine(for: content.workload, at: sentAt, policy: policy).map { .quarantined($0, at: now) }
         }
         guard let distrust, now < distrust.until else { return nil }
         return .quarantined(distrust, at: now)
@@ -91,8 +91,8 @@ struct NodeTrust: Sendable {
     /// Why the node is not sent this command; nil if it is sent.
     @inline(__always)
     func reasonNotToSend(_ content: PendingCommand.Content, at now: Instant, policy: Policy) -> Vote.Failure? {
-        guard let failure = reasonNotToCount(content, sentAt: now, at: now, policy) else { return nil }
-        return isSentUntrusted(content, at: now, policy) ? nil : failure
+        guard let failure = reasonNotToCount(content, sentAt: now, at: now, policy: policy) else { return nil }
+        return isSentUntrusted(content, at: now, policy: policy) ? nil : failure
     }
 
     /// Whether the node is sent the command although its grant would not count.
@@ -100,11 +100,11 @@ struct NodeTrust: Sendable {
     /// Renewals are sent, because the holder has to know if its key is gone. Commands that grant nothing are always sent. A node that
     /// lost only a key of ours is given it again, so that no other client gets it there. But a node that lost its data gets no
     /// repair: the next renewal would count that key, although the node may have forgotten its grant to another client.
-    private func isSentUntrusted(_ content: PendingCommand.Content, at now: Instant, _ policy: Policy) -> Bool {
+    private func isSentUntrusted(_ content: PendingCommand.Content, at now: Instant, policy: Policy) -> Bool {
         guard alias == nil else { return false }
         if content.isRenewal || content.command.verb == nil { return true }
         guard content.command.isRepair, case .keyGone = distrust?.reason else { return false }
-        return memory.loss.quarantineEnd(for: content.workload, policy) <= now
+        return memory.loss.quarantineEnd(for: content.workload, policy: policy) <= now
     }
 
     /// What an answer counts as. An untrusted node grants nothing, whenever it was asked. Every node is believed if it says that a
@@ -118,7 +118,8 @@ struct NodeTrust: Sendable {
         let vote = answer.vote
         // The server confirms the release under its other name.
         if case .verb(.release) = operation { return alias.map { .failed(.sameServer(as: $0.first)) } ?? vote }
-        guard let failure = reasonNotToCount(content, sentAt: sentAt, at: context.now, context.policy), vote.isOurs
+        guard let failure = reasonNotToCount(content, sentAt: sentAt, at: context.now, policy: context.policy),
+            vote.isOurs
         else {
             return vote
         }
@@ -126,11 +127,12 @@ struct NodeTrust: Sendable {
     }
 
     /// Takes the facts of a handshake or a probe, and reports what is new. Returns the command that stores the node's record.
-    mutating func observe(_ facts: NodeFacts, isHandshake: Bool, askedAt: Instant, _ batch: inout Batch) -> Command? {
+    mutating func observe(_ facts: NodeFacts, isHandshake: Bool, askedAt: Instant, into batch: inout Batch) -> Command?
+    {
         let before = memory
         let record = memory.observe(
             facts, isHandshake: isHandshake, askedAt: askedAt, lastContact: confirmation.reachedAt, at: batch.context)
-        if memory.loss != before.loss, let quarantine = quarantine(for: .request, at: batch.now, batch.policy) {
+        if memory.loss != before.loss, let quarantine = quarantine(for: .request, at: batch.now, policy: batch.policy) {
             let isNew = quarantineEnd == nil || memory.changeSeenAt != before.changeSeenAt
             if isNew { batch.report(.quarantined(node: node, quarantine)) }
             quarantineEnd = quarantine.until
@@ -140,9 +142,13 @@ struct NodeTrust: Sendable {
             clock = ClockWatch()
         }
         confirmation.observe(followingReplicas: facts.followingReplicas, askedAt: askedAt)
-        if let policy = facts.evictionPolicy { warn(.eviction, .evicts(node: node, policy: policy), &batch) }
+        if let policy = facts.evictionPolicy {
+            warn(.eviction, report: .evicts(node: node, policy: policy), into: &batch)
+        }
         if let reason = facts.hidden, batch.context.parameters.quarantines {
-            warn(.facts, .unverified(node: node, "restarts and failovers may go unnoticed (\(reason))"), &batch)
+            warn(
+                .facts, report: .unverified(node: node, "restarts and failovers may go unnoticed (\(reason))"),
+                into: &batch)
         }
         guard var record else { return nil }
         record.id = batch.context.random()
@@ -150,11 +156,11 @@ struct NodeTrust: Sendable {
         return Command(record: record.description, insteadOf: facts.record)
     }
 
-    /// Takes the error with which the node has answered the command from ``observe(_:isHandshake:askedAt:_:)``.
-    mutating func recordWriteError(_ text: String, isDenied: Bool, _ batch: inout Batch) {
+    /// Takes the error with which the node has answered the command from ``observe(_:isHandshake:askedAt:into:)``.
+    mutating func recordWriteError(_ text: String, isDenied: Bool, into batch: inout Batch) {
         // A user that may not write the record may still write locks.
         memory.writeError = isDenied ? nil : text
-        warn(.facts, .unverified(node: node, "cannot store the key \(NodeRecord.name) (\(text))"), &batch)
+        warn(.facts, report: .unverified(node: node, "cannot store the key \(NodeRecord.name) (\(text))"), into: &batch)
     }
 
     /// What is reported once for each node.
@@ -162,7 +168,7 @@ struct NodeTrust: Sendable {
         case facts, clock, eviction
     }
 
-    mutating func warn(_ warning: Warning, _ report: Report, _ batch: inout Batch) {
+    mutating func warn(_ warning: Warning, report: Report, into batch: inout Batch) {
         if warnings.insert(warning).inserted { batch.report(report) }
     }
 }
