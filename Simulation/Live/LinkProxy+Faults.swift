@@ -37,8 +37,11 @@ extension LinkProxy {
     func heal() {
         for node in ports.indices {
             change(node) { link in
-                (link.blocksToServer, link.blocksToClient) = (0, 0)
-                (link.extraDelay, link.loss, link.service) = (0, 0, 0)
+                link.blocksToServer = 0
+                link.blocksToClient = 0
+                link.extraDelay = 0
+                link.loss = 0
+                link.service = 0
             }
         }
     }

@@ -386,7 +386,8 @@ final class LiveNode: @unchecked Sendable {
         shortages = []
         setMemory()
         while let text = errors.popLast() { allow(text) }
-        (stops, pauses) = (0, 0)
+        stops = 0
+        pauses = 0
     }
 }
 

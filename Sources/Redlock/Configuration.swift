@@ -173,8 +173,11 @@ extension Redlock.Configuration {
 
         package var settings: TLSSettings {
             var settings = TLSSettings()
-            (settings.authorities, settings.certificate, settings.key) = (authorities, certificate, key)
-            (settings.serverName, settings.acceptsAnyCertificate) = (serverName, acceptsAnyCertificateUnsafely)
+            settings.authorities = authorities
+            settings.certificate = certificate
+            settings.key = key
+            settings.serverName = serverName
+            settings.acceptsAnyCertificate = acceptsAnyCertificateUnsafely
             return settings
         }
     }

@@ -25,9 +25,13 @@ public class Lease: @unchecked Sendable {
     let mode: Mode
 
     required init(_ granted: Granted, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, driver: Driver) {
-        (state, storedToken, lock, mode) = (granted.state, granted.fencingToken, granted.lock, granted.mode)
+        state = granted.state
+        storedToken = granted.fencingToken
+        lock = granted.lock
+        mode = granted.mode
         self.resource = resource
-        (self.redlock, self.driver) = (redlock, driver)
+        self.redlock = redlock
+        self.driver = driver
         self.ttl = ttl
     }
 

@@ -152,8 +152,11 @@ extension Redlock {
         try configuration.checkTTL(ticket.ttl, of: ticket.resource)
         let (request, driver) = (LockRequest(), driver(for: key))
         var details = plainRequest
-        (details.key, details.ttl, details.deadline) = (key, Nanoseconds(ticket.ttl), driver.clock.now())
-        (details.maximumAttempts, details.autoRenew) = (1, autoRenew)
+        details.key = key
+        details.ttl = Nanoseconds(ticket.ttl)
+        details.deadline = driver.clock.now()
+        details.maximumAttempts = 1
+        details.autoRenew = autoRenew
         driver.post(
             .adopt(request, ticket.resource, details, Adoption(ticket.ownerID, fencingToken: ticket.fencingToken)))
         // A cancelled task gets the lease too: otherwise it would be released, or nobody would know whether it is held.

@@ -115,8 +115,12 @@ extension LockKind {
         try check(resource)
         switch form {
         case .exclusive: break
-        case .shared: (request.mode, hasFencing) = (.shared, false)
-        case .permit(let count): (request.mode, hasFencing) = (.permit(0, of: UInt16(count)), false)
+        case .shared:
+            request.mode = .shared
+            hasFencing = false
+        case .permit(let count):
+            request.mode = .permit(0, of: UInt16(count))
+            hasFencing = false
         case .minimumHold(let minimum): request.minimumHold = Nanoseconds(minimum)
         case .job: request.workload = .job
         case .candidate:

@@ -110,7 +110,8 @@ public final class Redlock: Sendable {
         var parameters = try configuration.parameters(nodes: nodes.count)
         parameters.lists = lists
         parameters.adapt(to: stores)
-        (self.lists, self.hasChangingCredentials) = (lists, hasChangingCredentials)
+        self.lists = lists
+        self.hasChangingCredentials = hasChangingCredentials
         self.stores = stores.allSatisfy { $0 == .redis } ? nil : stores
         quorum = parameters.quorum
         self.configuration = configuration
@@ -316,7 +317,9 @@ extension Redlock {
         let key = try isSeveral ? configuration.listKey(of: resource) : configuration.key(of: resource)
         try configuration.checkTTL(ttl, of: resource)
         var details = plainRequest
-        (details.key, details.ttl, details.deadline) = (key, Nanoseconds(ttl), wait.deadline)
+        details.key = key
+        details.ttl = Nanoseconds(ttl)
+        details.deadline = wait.deadline
         details.autoRenew = renewal != .off
         details.isScoped = renewal == .scoped
         details.mode = isSeveral ? .several : .exclusive

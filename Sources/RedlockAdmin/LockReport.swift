@@ -86,24 +86,29 @@ package struct LockReport: Hashable, Sendable {
             hasWaitingWriter = !writers.isEmpty && !leavesQuorum(writers)
         }
         if !holders.isEmpty {
-            (state, remaining) = (.held, time(until: { !quorum.isMetInOneList(by: $0) }, of: nodes))
+            state = .held
+            remaining = time(until: { !quorum.isMetInOneList(by: $0) }, of: nodes)
         } else if !quorum.isMet(by: answering)
             || owners.contains(where: { quorum.isMetInOneList(by: $0.nodes.union(silent)) })
         {
             state = .unclear
         } else if leavesQuorum(taken), !leavesQuorum(taken.union(reserving)) {
-            (state, remaining) = (.reserved, time(until: leavesQuorum, of: taken.union(reserving)))
+            state = .reserved
+            remaining = time(until: leavesQuorum, of: taken.union(reserving))
         } else if !leavesQuorum(taken) {
-            (state, remaining) = (.split, time(until: leavesQuorum, of: taken))
+            state = .split
+            remaining = time(until: leavesQuorum, of: taken)
         } else if !taken.isEmpty {
-            (state, remaining) = (.leftover, time(until: \.isEmpty, of: nodes))
+            state = .leftover
+            remaining = time(until: \.isEmpty, of: nodes)
         }
     }
 
     /// Names the owner with keys on most nodes.
     private mutating func name(_ owners: [Owner], keys: [KeyReport?]) {
         guard let most = owners.max(by: { $0.nodes.count < $1.nodes.count }) else { return }
-        (value, nodes) = (most.value, most.nodes)
+        value = most.value
+        nodes = most.nodes
         key = nodes.compactMap { keys[$0]?.value }.mostCommon(by: \.withoutSharedHolders)
     }
 

@@ -26,8 +26,12 @@ struct Descendants {
             guard fields.count > 18, let id = pid_t(stat.prefix { $0 != " " }), let parent = pid_t(fields[2]),
                 let group = pid_t(fields[3])
             else { return nil }
-            (self.id, self.parent, self.group, name) = (id, parent, group, stat[start..<end].dropFirst())
-            (hasEnded, isStopped) = (fields[1] == "Z" && fields[18] == "1", fields[1] == "T")
+            self.id = id
+            self.parent = parent
+            self.group = group
+            name = stat[start..<end].dropFirst()
+            hasEnded = fields[1] == "Z" && fields[18] == "1"
+            isStopped = fields[1] == "T"
         }
     }
 

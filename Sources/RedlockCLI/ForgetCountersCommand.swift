@@ -98,7 +98,9 @@ extension NumberRemoval {
         #if PostgreSQL || MySQL
         do throws(SQLTable.Failure) {
             try SQLNumbers.forget(upTo: cutoff, age: age, at: address, prefix: keySpaces[0].prefix, isDry: isDry) {
-                (report.lowWaterMark, report.numbers, report.deleted) = ($0.lowWaterMark, $0.numbers, $0.deleted)
+                report.lowWaterMark = $0.lowWaterMark
+                report.numbers = $0.numbers
+                report.deleted = $0.deleted
                 progress(report)
             }
         } catch {

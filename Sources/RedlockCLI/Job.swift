@@ -173,7 +173,9 @@ extension Job {
 
     private func start(_ environment: [[UInt8]]) throws -> ChildProcess {
         var conditions = ChildProcess.Conditions()
-        (conditions.input, conditions.output, conditions.errors) = (.inherited, .inherited, .inherited)
+        conditions.input = .inherited
+        conditions.output = .inherited
+        conditions.errors = .inherited
         conditions.family = .ownGroup
         conditions.environment = environment
         // An inherited fencing token belongs to another lock.
@@ -310,7 +312,8 @@ extension Job {
             }
             if nextLook <= .now {
                 if !isReported { log.waitingForDescendants(descendants.members(), mayLeave: killTime == nil) }
-                (nextLook, isReported) = (.now + Self.groupPatience, true)
+                nextLook = .now + Self.groupPatience
+                isReported = true
             }
             // Without the group, each check reads all of /proc.
             await MainThread.sleep(

@@ -22,7 +22,8 @@ struct ReadOnlyClient {
         configuration.connectTimeout = configuration.nodeTimeout
         configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []
         keySpaces = try NodeOptions.keySpaces(arguments)
-        (configuration.partitions, configuration.isReadOnly) = (keySpaces.count, true)
+        configuration.partitions = keySpaces.count
+        configuration.isReadOnly = true
         configuration.tls = try NodeOptions.tls(arguments)
         // A key that it copies must not name it as the holder.
         configuration.holder = .anonymous

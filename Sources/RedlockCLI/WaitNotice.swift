@@ -36,7 +36,10 @@ struct WaitNotice: Sendable {
     /// Notes an event, and returns the text to print because of it, if any.
     mutating func line(after event: Redlock.Event, at now: ContinuousClock.Instant) -> String? {
         switch event.kind {
-        case .acquired: (refusal, noQuorumSince, printed) = (nil, nil, nil)
+        case .acquired:
+            refusal = nil
+            noQuorumSince = nil
+            printed = nil
         case .refused: refusal = event
         case .retry:
             refusal = event

@@ -35,8 +35,10 @@ package struct AcquireRequest: Hashable, Sendable {
         self.ttl = ttl
         self.deadline = deadline
         self.autoRenew = autoRenew
-        (self.maximumAttempts, self.maximumHold) = (maximumAttempts, maximumHold)
-        (self.minimumHold, self.wallClock) = (minimumHold, wallClock)
+        self.maximumAttempts = maximumAttempts
+        self.maximumHold = maximumHold
+        self.minimumHold = minimumHold
+        self.wallClock = wallClock
     }
 }
 

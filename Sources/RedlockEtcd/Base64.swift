@@ -20,7 +20,8 @@ enum Base64 {
             count += 1
             guard count == 3 else { continue }
             write(digits: 4)
-            (group, count) = (0, 0)
+            group = 0
+            count = 0
         }
         if count > 0 {
             write(digits: count + 1)

@@ -104,7 +104,8 @@ extension EtcdLink {
             guard phase == .connecting, part["created"] == .bool(true), part["canceled"] == nil else {
                 return end(EtcdFailure(text: "its record was deleted, or the watch of it ended", kind: .unreachable))
             }
-            (phase, cluster) = (.ready, facts.name)
+            phase = .ready
+            cluster = facts.name
             queue = EtcdQueue(voteTime: voteTime, revision: revision)
             handler(.connected(.server(facts)))
         } ended: { [self] in

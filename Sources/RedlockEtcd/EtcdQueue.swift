@@ -199,7 +199,8 @@ extension EtcdQueue {
             switch entries[index].script.outcome(result, date) {
             case .answer(let answer): entries[index].state = .answered(answer)
             case .ask(let lease, let answer):
-                (entries[index].state, entries[index].isDelayed) = (.asking(lease: lease, answer), true)
+                entries[index].state = .asking(lease: lease, answer)
+                entries[index].isDelayed = true
             case .instead(let script):
                 entries[index].script = script
                 sendAgain(index, or: "the key changes too often", at: now)
@@ -227,7 +228,8 @@ extension EtcdQueue {
 
     private mutating func sendAgain(_ index: Int, or reason: String, at now: Int64) {
         entries[index].tries += 1
-        (entries[index].state, entries[index].readyAt) = (.unsent, now)
+        entries[index].state = .unsent
+        entries[index].readyAt = now
         // A release that needs no lease is sent, however late.
         entries[index].isDelayed = entries[index].script.seconds != nil
         if entries[index].tries == Self.tries { fail(index, reason: reason) }

@@ -22,7 +22,8 @@ final class EtcdSession {
     /// - Parameter numericHost: The address to connect to; nil to have libcurl look the host up.
     init(_ client: HTTPClient, to address: NodeAddress, member: NodeAddress.Endpoint, at numericHost: String? = nil) {
         self.client = client
-        (user, password) = (address.user, address.password)
+        user = address.user
+        password = address.password
         guard case .tcp(let host, let port) = member else { preconditionFailure("etcd has no Unix socket") }
         func written(_ host: String) -> String { host.contains(":") ? "[\(host)]" : host }
         let name = written(address.tls?.serverName ?? host)
@@ -34,14 +35,20 @@ final class EtcdSession {
 
     /// Another session with the same member.
     init(_ client: HTTPClient, beside other: EtcdSession) {
-        (self.client, user, password, server) = (client, other.user, other.password, other.server)
+        self.client = client
+        user = other.user
+        password = other.password
+        server = other.server
     }
 
     /// A cluster that accepts a client without a user checks no permissions.
     var hasUser: Bool { user != nil }
 
     /// Takes the credentials for the next time that it signs in.
-    func use(_ address: NodeAddress) { (user, password) = (address.user, address.password) }
+    func use(_ address: NodeAddress) {
+        user = address.user
+        password = address.password
+    }
 
     deinit {
         precondition(requests.isEmpty, "a session is closed before it is released")
@@ -52,7 +59,8 @@ final class EtcdSession {
         isClosed = true
         timeLimit = { nil }
         for request in requests { client.cancel(request) }
-        (requests, signingIn) = ([], [])
+        requests = []
+        signingIn = []
     }
 
     /// Signs in, if the address has a user.

@@ -72,7 +72,8 @@ private enum Interpreter {
                 default: break
                 }
                 guard let next = beginning(of: interpreter) else { return nil }
-                (file, start) = (interpreter, next)
+                file = interpreter
+                start = next
             }
             return nil
         }

@@ -12,7 +12,10 @@ package final class BlockingWork<Value> {
     private var runs = 0
     private var waiting: ((Value) -> Void)?
 
-    package init(loop: EventLoop, threads: Int) { (self.loop, self.threads) = (loop, threads) }
+    package init(loop: EventLoop, threads: Int) {
+        self.loop = loop
+        self.threads = threads
+    }
 
     /// A new call replaces an earlier one that was not answered.
     ///

@@ -18,7 +18,9 @@ extension NodeAddress {
     /// the host name that it announces, or else for the host name of the URL.
     package func server(_ other: Endpoint, hostName: String? = nil) -> NodeAddress {
         var server = self
-        (server.endpoint, server.otherMembers, server.topology) = (other, [], .single)
+        server.endpoint = other
+        server.otherMembers = []
+        server.topology = .single
         if tls?.serverName == nil, other.hostName == nil { server.tls?.serverName = hostName ?? endpoint.hostName }
         return server
     }

@@ -98,7 +98,8 @@ extension RenewingLinks {
     private func fetch(_ node: Int) {
         nodes[node].task.take()?.cancel()
         nodes[node].fetches += 1
-        (nodes[node].isFetching, nodes[node].due) = (true, loop.time.nanoseconds + interval.count)
+        nodes[node].isFetching = true
+        nodes[node].due = loop.time.nanoseconds + interval.count
         let number = nodes[node].fetches
         switch nodes[node].source {
         case .file(let path, let user):
@@ -120,7 +121,8 @@ extension RenewingLinks {
     /// An open connection outlives a fetch that fails.
     private func finish(_ outcome: Outcome, of node: Int, number: Int) {
         guard nodes[node].fetches == number else { return }
-        (nodes[node].isFetching, nodes[node].task) = (false, nil)
+        nodes[node].isFetching = false
+        nodes[node].task = nil
         switch outcome {
         case .success(let credentials):
             guard exchange(&nodes[node].last, with: credentials) != credentials else { return }

@@ -39,7 +39,10 @@ package struct Secret: Hashable, Sendable {
 }
 
 extension NodeAddress {
-    package mutating func use(_ secret: Secret) { (user, password) = (secret.user, secret.password) }
+    package mutating func use(_ secret: Secret) {
+        user = secret.user
+        password = secret.password
+    }
 
     /// Reads the file of the option `password-file`, if the URL has one.
     package mutating func readPassword() throws(ParseError) {

@@ -32,7 +32,10 @@ package struct TLSSettings: Hashable, Sendable {
         var filled = self
         filled.authorities = authorities ?? others.authorities
         // A certificate and its key belong together.
-        if certificate == nil, key == nil { (filled.certificate, filled.key) = (others.certificate, others.key) }
+        if certificate == nil, key == nil {
+            filled.certificate = others.certificate
+            filled.key = others.key
+        }
         filled.serverName = serverName ?? others.serverName
         filled.acceptsAnyCertificate = acceptsAnyCertificate || others.acceptsAnyCertificate
         return filled

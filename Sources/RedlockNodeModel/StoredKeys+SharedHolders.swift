@@ -81,12 +81,17 @@ extension StoredKeys {
         let room = want.permits.map { $0 - holders.count } ?? .max
         let (obstacle, end, owner): (Obstacle, Int64, OwnerID?)
         if isOther, let key = keys[resource] {
-            (obstacle, end, owner) = (.holder, key.expiresAt, key.owner)
+            obstacle = .holder
+            end = key.expiresAt
+            owner = key.owner
         } else if room > 0, let entry = firstNotPassed(by: command, resource: resource, room: room, at: wall) {
-            (obstacle, end, owner) = (.waiter, entry.expiresAt, nil)
+            obstacle = .waiter
+            end = entry.expiresAt
+            owner = nil
         } else if isTaken(permit, want: want, others: holders), let count = want.permits {
             let free = (0..<count).map { number in !holders.contains { $0.permit.map(Int.init) == number } }
-            (obstacle, end) = (.permitTaken(free: free), holders.map(\.expiresAt).min() ?? wall)
+            obstacle = .permitTaken(free: free)
+            end = holders.map(\.expiresAt).min() ?? wall
             owner = holders.first { $0.permit == permit }?.ownerID
         } else {
             return nil

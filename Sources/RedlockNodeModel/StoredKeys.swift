@@ -221,7 +221,9 @@ extension StoredKeys {
     /// A server with the same settings and faults that stores nothing.
     package func emptied() -> StoredKeys {
         var server = StoredKeys()
-        (server.scripts, server.isReplica, server.errors) = (scripts, isReplica, errors)
+        server.scripts = scripts
+        server.isReplica = isReplica
+        server.errors = errors
         server.isOutOfMemory = isOutOfMemory
         return server
     }

@@ -100,7 +100,10 @@ struct AnswerReader {
         }
         oldest += 1
         if answersBeforeSkip > 0 { answersBeforeSkip -= 1 }
-        if oldest == expected.count { (expected, oldest) = ([], 0) }
+        if oldest == expected.count {
+            expected = []
+            oldest = 0
+        }
     }
 
     /// Asks for the plain script of each command that the batch script has not done. If there is an error, that script reports it.

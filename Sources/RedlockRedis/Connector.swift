@@ -9,7 +9,9 @@ final class Connector {
     private var lookups = 0
 
     fileprivate init(for address: NodeAddress, loop: EventLoop) {
-        (endpoint, settings, tls) = (address.endpoint, address.tls, TLSConnector(for: address))
+        endpoint = address.endpoint
+        settings = address.tls
+        tls = TLSConnector(for: address)
         resolver = Resolver(endpoint, loop: loop)
     }
 

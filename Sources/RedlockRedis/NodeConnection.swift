@@ -44,8 +44,12 @@ final class NodeConnection {
         onFailedBatch: @escaping () -> Void = {},
         handler: @escaping (LinkEvent) -> Void
     ) {
-        (self.address, self.keys, self.identity, self.isListener) = (address, keys, identity, isListener)
-        (self.onFailedBatch, self.handler) = (onFailedBatch, handler)
+        self.address = address
+        self.keys = keys
+        self.identity = identity
+        self.isListener = isListener
+        self.onFailedBatch = onFailedBatch
+        self.handler = handler
         formatter = CommandFormatter(label: identity.label, keys: keys)
         recordRead = checksRecord ? formatter.format(["GET"].words + [keys.record]) : nil
         socket = RedisSocket(to: address, by: connectors)

@@ -51,7 +51,10 @@ package enum NodeFactsReader {
             if command == "INFO", text.hasPrefix("NOPERM") { facts.missingPermission = "+info" }
         }
         if let wall = Answer([replies[2]], to: .clock).wallClock {
-            if case .text(let text) = replies[recordReply] { (facts.clock, facts.record) = (wall, text) }
+            if case .text(let text) = replies[recordReply] {
+                facts.clock = wall
+                facts.record = text
+            }
             if case .null = replies[recordReply] { facts.clock = wall }
         }
         readIdentity(info, into: &facts)

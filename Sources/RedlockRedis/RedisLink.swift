@@ -27,9 +27,11 @@ final class RedisLink {
         to address: NodeAddress, keys: KeySpace, known: KnownServers, for purpose: RedisLinks.Purpose,
         connect: @escaping Connect
     ) {
-        (self.address, self.keys, self.known, self.purpose, self.connect) = (
-            address, keys, known, purpose, connect
-        )
+        self.address = address
+        self.keys = keys
+        self.known = known
+        self.purpose = purpose
+        self.connect = connect
     }
 
     func open(_ handler: @escaping (LinkEvent) -> Void) {

@@ -37,7 +37,9 @@ package final class RedisLinks: NodeLinks {
         keys: KeySpace = KeySpace(), for purpose: Purpose = .locks, checksRecord: Bool = false
     ) {
         self.checksRecord = checksRecord
-        (self.identity, self.keys, self.purpose) = (identity, keys, purpose)
+        self.identity = identity
+        self.keys = keys
+        self.purpose = purpose
         outbox = Outbox(label: identity.label, keys: keys)
         nodes = zip(addresses, knownServers).map { Node(address: $0, known: $1) }
     }
@@ -82,7 +84,8 @@ package final class RedisLinks: NodeLinks {
     /// The address of a server, with the credentials that the node has now.
     private func signingIn(_ server: NodeAddress, as node: Int) -> NodeAddress {
         var server = server
-        (server.user, server.password) = (nodes[node].address.user, nodes[node].address.password)
+        server.user = nodes[node].address.user
+        server.password = nodes[node].address.password
         return server
     }
 

@@ -41,7 +41,8 @@ final class RedisSocket {
     private var hasReceived = false
 
     init(to address: NodeAddress, by connectors: Connectors, expecting content: ReplyReader.Content = .answers) {
-        (self.connectors, loop) = (connectors, connectors.loop)
+        self.connectors = connectors
+        loop = connectors.loop
         connector = connectors.take(for: address)
         reader = ReplyReader(expecting: content)
     }
@@ -188,7 +189,8 @@ extension RedisSocket {
     }
 
     private func becomeOpen() {
-        (phase, wasOpen) = (.open, true)
+        phase = .open
+        wasOpen = true
         send()
     }
 }
@@ -284,7 +286,8 @@ extension RedisSocket {
     func end(_ reason: String, kind: Outage = .unreachable) {
         guard !isClosed else { return }
         if descriptor >= 0 { shut() }
-        (phase, output) = (.closed, [])
+        phase = .closed
+        output = []
         connectors.putBack(connector)
         handlers.take()?.end(reason, kind)
     }

@@ -139,7 +139,8 @@ protocol ReplySource {
         unsafe redisReaderFree(reader)
         unsafe reader = unsafe fresh
         unsafe reader.pointee.fn = unsafe functions
-        (bytesToSkip, bytesSinceReply) = (rest, 0)
+        bytesToSkip = rest
+        bytesSinceReply = 0
         return true
     }
 

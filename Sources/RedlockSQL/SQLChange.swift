@@ -14,9 +14,13 @@ struct SQLChange: Hashable, Sendable {
     init?(_ statement: SQLStatement) {
         switch statement {
         case .acquire(let key, let ownerID, let milliseconds, let label, isContended: false):
-            (self.key, self.ownerID, self.milliseconds, self.label) = (key, ownerID, milliseconds, label)
+            self.key = key
+            self.ownerID = ownerID
+            self.milliseconds = milliseconds
+            self.label = label
         case .free(let key, let ownerID):
-            (self.key, self.ownerID) = (key, ownerID)
+            self.key = key
+            self.ownerID = ownerID
         default:
             return nil
         }

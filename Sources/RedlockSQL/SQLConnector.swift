@@ -6,7 +6,10 @@ struct DialFailure: Error, Hashable {
     let reason: String
     let kind: Outage
 
-    init(_ reason: String, kind: Outage = .unreachable) { (self.reason, self.kind) = (reason, kind) }
+    init(_ reason: String, kind: Outage = .unreachable) {
+        self.reason = reason
+        self.kind = kind
+    }
 }
 
 /// Connects to one server on another thread: the client libraries block while they look up names and read files.
@@ -20,7 +23,8 @@ struct SQLConnector<Handle> {
     private let connect: @Sendable (NodeAddress) throws(DialFailure) -> Handle
 
     init(loop: EventLoop, connect: @escaping @Sendable (NodeAddress) throws(DialFailure) -> Handle) {
-        (dials, self.connect) = (BlockingWork(loop: loop, threads: Self.threads), connect)
+        dials = BlockingWork(loop: loop, threads: Self.threads)
+        self.connect = connect
     }
 
     /// Answers in a later loop iteration of the event loop. A new call replaces an earlier one that was not answered.

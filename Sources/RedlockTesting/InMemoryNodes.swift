@@ -390,7 +390,8 @@ extension InMemoryNodes.Node {
 
     mutating func begin(_ now: InMemoryNodes.Moment, keepsKeys: Bool) {
         run += 1
-        (isRunning, hangs) = (true, false)
+        isRunning = true
+        hangs = false
         stored.forgetScripts()
         subscribers = [:]
         if !keepsKeys { forgetAll() }

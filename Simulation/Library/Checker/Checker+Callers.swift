@@ -42,7 +42,8 @@ extension Checker {
         case .extended(let caller, let validUntil):
             countCheck(.answers)
             guard callers[caller].phase == .held else { return }
-            (callers[caller].isFailing, callers[caller].renewedAt) = (false, now)
+            callers[caller].isFailing = false
+            callers[caller].renewedAt = now
             if lastFaultAt > callers[caller].askedAt { countCheck(.retention) }
             checkExtension(caller, to: validUntil)
             endDoubt(caller, validUntil: validUntil)
@@ -125,7 +126,8 @@ extension Checker {
         if evidence == .everything, callers[caller].phase != .waiting {
             violate(.answers, message: "\(client: client) was granted a lock that it does not wait for")
         }
-        (callers[caller].phase, callers[caller].renewedAt) = (.held, now)
+        callers[caller].phase = .held
+        callers[caller].renewedAt = now
         callers[caller].grantedOnClock = clientTime(client)
         callers[caller].resource = resource
         waits[resource] = Starvation()

@@ -35,7 +35,8 @@ extension Checker {
             links[link].vanishedAt = now
             links[link].vanishedOnClock = clientTime(client)
         }
-        (links[link].recordID, links[link].incarnation) = (record?.id, facts.incarnation)
+        links[link].recordID = record?.id
+        links[link].incarnation = facts.incarnation
         guard facts.name ?? nodes[node].run == nodes[node].run || connection != 0 else { return }
         if nodes[node].metAt <= nodes[node].faults.last, isQuiet(client, node: node, since: now - grace) {
             nodes[node].metAt = now

@@ -159,7 +159,8 @@ extension Checker {
         guard isCalm, options.use(of: resource) != .kept else { return }
         let others = callers.filter { $0.resource == resource && $0.phase != .idle }
         if !wasOutvoted || loser.request.maximumAttempts != nil || others.contains(where: { $0.phase != .waiting }) {
-            (turns[resource].leftAt, turns[resource].refusedClient) = (now, nil)
+            turns[resource].leftAt = now
+            turns[resource].refusedClient = nil
         } else if turns[resource].leftAt + arrivalBound < loser.askedAt {
             countCheck(.winner)
             turns[resource].refusedClient = loser.client

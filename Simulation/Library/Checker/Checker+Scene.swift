@@ -330,7 +330,9 @@ extension Checker {
 
     private mutating func endConnection(_ client: Int, node: Int) {
         let link = linkIndex(client, node: node)
-        (links[link].connection, links[link].readyAt, links[link].underWay) = (0, Clock.never, 0)
+        links[link].connection = 0
+        links[link].readyAt = Clock.never
+        links[link].underWay = 0
         links[link].readings.pending = nil
     }
 

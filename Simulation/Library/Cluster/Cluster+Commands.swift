@@ -13,7 +13,8 @@ extension Cluster {
         let store = nodes[node].store
         var (answer, effect): (Answer, StoredKeys.Effect)
         if let refusal = store.capabilities.refusal(of: command) {
-            (answer, effect) = (refusal, .nothing)
+            answer = refusal
+            effect = .nothing
         } else {
             // The release of another library neither knows the queue nor tells anybody.
             let isForeign = network.connections[index].client < options.foreignClients

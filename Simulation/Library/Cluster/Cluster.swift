@@ -38,7 +38,8 @@ struct Cluster: Sendable {
             node.store = options.store(ofNode: index)
             // The other stores keep every write, and know no scripts.
             node.persistence = node.store == .redis ? options.persistence : .aofAlways
-            (node.stored.hasScripts, node.stored.hasQueues) = (node.store == .redis, node.store == .redis)
+            node.stored.hasScripts = node.store == .redis
+            node.stored.hasQueues = node.store == .redis
             node.memoryRandom = Randomness(seed: schedule.seed, purpose: .node, index: index)
             // As after `redlock init`, so that a run does not begin with a quarantine.
             let incarnation = node.facts(as: index, at: 0).incarnation

@@ -153,7 +153,10 @@ package struct Shrinker {
             }
         }
         tryOptions { $0.rollout = nil }
-        tryOptions { ($0.resources, $0.uses) = (1, Array($0.uses.prefix(1))) }
+        tryOptions {
+            $0.resources = 1
+            $0.uses = Array($0.uses.prefix(1))
+        }
         tryOptions { $0.nodeRates = [] }
         tryOptions { $0.clientRates = [] }
         tryOptions { $0.twoSites = false }

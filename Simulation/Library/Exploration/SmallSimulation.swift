@@ -27,7 +27,9 @@ package struct SmallSimulation: Sendable {
 
     private init(_ name: String, nodes: Int, _ script: (inout Schedule) -> Void) {
         var schedule = Schedule(seed: 1)
-        (schedule.options.nodes, schedule.options.clients, schedule.options.scripted) = (nodes, 2, true)
+        schedule.options.nodes = nodes
+        schedule.options.clients = 2
+        schedule.options.scripted = true
         schedule.options.ttl = SimulationOptions.milliseconds(Self.ttl)
         schedule.options.nodeTimeout = SimulationOptions.milliseconds(Self.nodeTimeout)
         schedule.options.jitter = 0

@@ -27,7 +27,8 @@ extension Mutant {
         workload: @escaping @Sendable (inout Schedule) -> Void = { _ in }
     ) -> Mutant {
         var mutant = Mutant(name, summary: summary, killedBy: oracles)
-        (mutant.isPatch, mutant.workload) = (true, workload)
+        mutant.isPatch = true
+        mutant.workload = workload
         return mutant
     }
 
@@ -118,7 +119,9 @@ extension Mutant {
                 "split-counts-as-held", summary: "split votes count as a holder", killedBy: [.winner],
                 workload: {
                     $0.splitVotes(); ($0.options.wait, $0.options.nodes) = (0, 3)
-                    ($0.options.clients, $0.options.twoSites, $0.options.jitter) = (4, false, $0.options.delay)
+                    $0.options.clients = 4
+                    $0.options.twoSites = false
+                    $0.options.jitter = $0.options.delay
                 }),
         ]
     }

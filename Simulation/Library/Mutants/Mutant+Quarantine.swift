@@ -59,9 +59,13 @@ extension Schedule {
     /// Replaces the run by that of a scenario: two scripted clients, a TTL of 6 s, and nodes that persist nothing.
     mutating func script(nodes: Int = 1) {
         self = Schedule(seed: seed)
-        (options.nodes, options.clients, options.scripted, options.persistence) = (nodes, 2, true, .none)
+        options.nodes = nodes
+        options.clients = 2
+        options.scripted = true
+        options.persistence = .none
         options.ttl = SimulationOptions.milliseconds(6_000)
-        (healAt, endAt) = (0, SimulationOptions.milliseconds(30_000))
+        healAt = 0
+        endAt = SimulationOptions.milliseconds(30_000)
     }
 
     /// A time in milliseconds that differs from seed to seed, so that a fault meets every phase of the renewals.
@@ -142,9 +146,8 @@ extension Schedule {
     /// longer, and the rival gets that when the key there has expired.
     mutating func restartTheNodeOfARival() {
         script(nodes: 3)
-        (options.nodeTimeout, options.connectTimeout) = (
-            SimulationOptions.milliseconds(5_000), SimulationOptions.milliseconds(5_000)
-        )
+        options.nodeTimeout = SimulationOptions.milliseconds(5_000)
+        options.connectTimeout = SimulationOptions.milliseconds(5_000)
         options.watchesClocks = false
         fault(.nodeErrors, at: 0, nodes: [2], for: 2_000, text: Self.errors[0])
         acquire(0, at: 100)

@@ -151,19 +151,23 @@ extension Schedule {
     mutating func waitInQueue(for use: ResourceUse) {
         if use == .several { lockTogether() } else { self.use(as: use) }
         faults = []
-        (options.clients, options.workersPerClient, options.foreignClients, options.maximumAttempts) = (6, 1, 0, 0)
-        (options.delay, options.jitter) = (SimulationOptions.milliseconds(1), 0)
-        (options.ttl, options.nodeTimeout) = (
-            SimulationOptions.milliseconds(5_000), SimulationOptions.milliseconds(1_000)
-        )
-        (options.retryDelay, options.retryJitter) = (
-            SimulationOptions.milliseconds(20), SimulationOptions.milliseconds(20)
-        )
-        (options.autoRenewing, options.maximumHolds, options.lossMargin) = (1_000, 0, -1_000)
-        (options.hold, options.wait) = (SimulationOptions.milliseconds(2_000), SimulationOptions.milliseconds(60_000))
-        (options.fallbackDelay, options.think) = (
-            SimulationOptions.milliseconds(3_000), SimulationOptions.milliseconds(2_000)
-        )
+        options.clients = 6
+        options.workersPerClient = 1
+        options.foreignClients = 0
+        options.maximumAttempts = 0
+        options.delay = SimulationOptions.milliseconds(1)
+        options.jitter = 0
+        options.ttl = SimulationOptions.milliseconds(5_000)
+        options.nodeTimeout = SimulationOptions.milliseconds(1_000)
+        options.retryDelay = SimulationOptions.milliseconds(20)
+        options.retryJitter = SimulationOptions.milliseconds(20)
+        options.autoRenewing = 1_000
+        options.maximumHolds = 0
+        options.lossMargin = -1_000
+        options.hold = SimulationOptions.milliseconds(2_000)
+        options.wait = SimulationOptions.milliseconds(60_000)
+        options.fallbackDelay = SimulationOptions.milliseconds(3_000)
+        options.think = SimulationOptions.milliseconds(2_000)
         healAt = SimulationOptions.milliseconds(60_000)
         endAt = healAt
     }

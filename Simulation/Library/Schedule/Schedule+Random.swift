@@ -269,7 +269,8 @@ extension SimulationOptions {
     /// Draws few nodes, as most users have, and long holds. In half of the runs, all clients but the first are short-lived.
     mutating func drawRestarts(_ seed: UInt64) {
         var random = Randomness(seed: seed, purpose: .options, index: 6)
-        (nodes, quarantine) = (random.choose([1, 1, 3, 5]), -1_000)
+        nodes = random.choose([1, 1, 3, 5])
+        quarantine = -1_000
         nodeRates = Array(nodeRates.prefix(nodes))
         hold = ttl * random.within(1...6)
         if random.chance(perMille: 500) { processLifetime = Self.milliseconds(random.within(200...1_000)) }
@@ -295,7 +296,9 @@ extension SimulationOptions {
         uses = (0..<resources).map { _ in random.choose(ResourceUse.allCases) }
         if random.chance(perMille: 125) { lyingQueues = Int(random.within(1...Int64(nodes))) }
         guard random.chance(perMille: 125) else { return }
-        (clients, workersPerClient, permits) = (16, 1, 8)
+        clients = 16
+        workersPerClient = 1
+        permits = 8
     }
 
     /// Draws separate settings for each client, in a third of the runs.

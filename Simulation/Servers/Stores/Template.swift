@@ -12,10 +12,12 @@ struct Template: Sendable {
     init(_ name: String, make: () throws -> any LocalSQLServer) throws {
         guard let folder = unsafe getenv("REDLOCK_TEMPLATES").map({ unsafe String(cString: $0) }) else {
             let server = try make()
-            (data, self.server) = (server.data, server)
+            data = server.data
+            self.server = server
             return
         }
-        (data, server) = ("\(folder)/\(name)", nil)
+        data = "\(folder)/\(name)"
+        server = nil
         // One process makes it, and the others wait.
         let file = unsafe open("\(data).lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard file >= 0 else { throw ServerProcess.Failure(description: "\(data).lock cannot be opened") }

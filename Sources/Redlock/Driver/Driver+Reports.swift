@@ -18,7 +18,8 @@ extension Driver {
     func event(_ kind: Redlock.Event.Kind, about lock: LockID) -> Redlock.Event? {
         guard let recipient = callers[lock] else { return nil }
         var event = Redlock.Event(kind: kind)
-        (event.resource, event.request) = (recipient.resource, recipient.number)
+        event.resource = recipient.resource
+        event.request = recipient.number
         event.lease = recipient.lease.map { Lease.id(of: $0.ownerID) }
         return event
     }

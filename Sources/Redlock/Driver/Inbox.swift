@@ -51,10 +51,18 @@ struct Inbox {
     /// Takes the messages, in two parts; none while they gather.
     mutating func take(at now: @autoclosure () -> Instant) -> (first: [Driver.Message], last: [Driver.Message]) {
         if resumed > 0, let deadline, now() < deadline { return ([], []) }
-        (resumed, deadline) = (0, nil)
-        defer { (messages, acquires) = ([], []) }
+        resumed = 0
+        deadline = nil
+        defer {
+            messages = []
+            acquires = []
+        }
         return (messages, acquires)
     }
 
-    mutating func close() { (isClosed, resumed, deadline) = (true, 0, nil) }
+    mutating func close() {
+        isClosed = true
+        resumed = 0
+        deadline = nil
+    }
 }

@@ -11,8 +11,11 @@ struct Granted: Sendable {
     let mode: Mode
 
     init(_ lock: LockID, grant: Grant, state: LeaseState) {
-        (self.lock, self.state) = (lock, state)
-        (fencingToken, attempts, mode) = (grant.fencingToken ?? 0, UInt32(grant.attempts), grant.mode)
+        self.lock = lock
+        self.state = state
+        fencingToken = grant.fencingToken ?? 0
+        attempts = UInt32(grant.attempts)
+        mode = grant.mode
     }
 }
 

@@ -34,7 +34,8 @@ package final class Examination: Sendable {
         timeout: Nanoseconds, makeLinks: @escaping LinkMaker
     ) throws(NodeAddress.ParseError) {
         let nodes = try NodeLists(urls, tls: tls)
-        (addresses, lists) = (nodes.addresses, nodes.lists)
+        addresses = nodes.addresses
+        lists = nodes.lists
         self.key = key
         self.keySpaces = keySpaces
         self.resources = resources

@@ -33,7 +33,8 @@ package struct KeySearch: Sendable {
     ///   - timeLimit: How long the whole search may take.
     package init(_ keySpaces: [KeySpace], prefix: [UInt8], limit: Int, stepTimeout: Nanoseconds, timeLimit: Nanoseconds)
     {
-        (self.keySpaces, keyPrefix) = (keySpaces, keySpaces[0].prefix)
+        self.keySpaces = keySpaces
+        keyPrefix = keySpaces[0].prefix
         self.prefix = keyPrefix + prefix
         self.limit = limit
         self.stepTimeout = stepTimeout

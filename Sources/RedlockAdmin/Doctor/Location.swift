@@ -47,7 +47,9 @@ package struct Location: Sendable {
             }
             guard case .connected = event else { continue }
             let found = link.inspect { ($0 as? RedisLinks)?.location(of: 0) }
-            (server, self.keys, servers) = (found?.servers.primary ?? node, found?.keys ?? keys, found?.servers)
+            server = found?.servers.primary ?? node
+            self.keys = found?.keys ?? keys
+            servers = found?.servers
             return
         }
         throw node.topology == .single
@@ -77,9 +79,8 @@ package struct TopologyReport: Sendable {
         shards = servers.shards
         var (setting, questions) = ("cluster-node-timeout", [["CONFIG", "GET", "cluster-node-timeout"]])
         if case .sentinel(let name, _) = node.topology {
-            (setting, questions) = (
-                "down-after-milliseconds", [["SENTINEL", "MASTER", name], ["SENTINEL", "CKQUORUM", name]]
-            )
+            setting = "down-after-milliseconds"
+            questions = [["SENTINEL", "MASTER", name], ["SENTINEL", "CKQUORUM", name]]
         }
         guard var connection = try? Probe.connect(servers.informant, until: deadline, expecting: .keys) else { return }
         // A Sentinel may need no password.

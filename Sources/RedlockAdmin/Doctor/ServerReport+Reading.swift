@@ -67,7 +67,8 @@ extension ServerReport {
     mutating func check(_ facts: NodeFacts, at now: Instant, parameters: Parameters) {
         quarantine = Quarantine.atFirstSight(of: facts, at: now, parameters: parameters)
         if let quarantine { quarantineLeft = quarantine.until - now }
-        (hidden, hasRecord) = (facts.hidden, facts.ownRecord != nil)
+        hidden = facts.hidden
+        hasRecord = facts.ownRecord != nil
         missingPermission = facts.missingPermission
     }
 

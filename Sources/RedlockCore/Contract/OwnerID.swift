@@ -33,7 +33,9 @@ package struct OwnerID: Hashable, Sendable {
             }
             words = (words.0 << 4 | words.1 >> 60, words.1 << 4 | words.2 >> 28, (words.2 << 4 | digit) & 0xffff_ffff)
         }
-        (high, middle, low) = (words.0, words.1, UInt32(words.2))
+        high = words.0
+        middle = words.1
+        low = UInt32(words.2)
     }
 
     package static let digits = 40

@@ -47,7 +47,8 @@ package enum WaitQueue {
         package var awaitedName: UInt8?
 
         package init(order: Order = .last, milliseconds: Int32 = 0) {
-            (self.order, self.milliseconds) = (order, milliseconds)
+            self.order = order
+            self.milliseconds = milliseconds
         }
     }
 
@@ -58,7 +59,9 @@ package enum WaitQueue {
         package var label: String
 
         package init(order: Order, want: Want, label: String = "") {
-            (self.order, self.want, self.label) = (order, want, label)
+            self.order = order
+            self.want = want
+            self.label = label
         }
     }
 }

@@ -68,7 +68,10 @@ struct Backlog: Sendable {
         renewals.set(index, to: .distantFuture)
         attempts.set(index, to: .distantFuture)
         if attempts.count == 0 { pace = Pace() }
-        if isEmpty { (isReported, hasRenewedLast) = (false, false) }
+        if isEmpty {
+            isReported = false
+            hasRenewedLast = false
+        }
     }
 
     /// Takes out what is to be sent next. The backlog must not be empty.

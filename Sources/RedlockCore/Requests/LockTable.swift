@@ -98,7 +98,8 @@ struct LockTable: Sendable {
     mutating func settle(_ index: Int, policy: Policy) {
         let isHeld = sessions[index].machine.isHeld
         if isHeld != entries[index].isHeld { heldCount += isHeld ? 1 : -1 }
-        (entries[index].isHeld, entries[index].isChanged) = (isHeld, false)
+        entries[index].isHeld = isHeld
+        entries[index].isChanged = false
         deadlines.set(index, to: sessions[index].deadline(policy))
         guard sessions[index].machine.state == .ended else { return }
         entries[index].isUsed = false

@@ -317,7 +317,7 @@ extension Requests {
         var calls = Limits.callsPerTimer * (locks.count + 1)
         var (latest, callsInARow, setAside) = (-1, 0, [LockID]())
         while calls > 0, let (deadline, index) = locks.deadlines.first, deadline <= effects.now {
-            (latest, callsInARow) = (index, index == latest ? callsInARow + 1 : 1)
+            callsInARow = index == latest ? callsInARow + 1 : 1; latest = index
             guard callsInARow <= Limits.callsPerTimer else {
                 locks.setAside(index)
                 setAside.append(locks[index].id)

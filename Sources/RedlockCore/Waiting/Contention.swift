@@ -19,7 +19,10 @@ struct Contention: Sendable {
     /// Until when it is kept without requests, for its subscriptions.
     var lingersUntil = Instant.distantFuture
 
-    init(key: ResourceKey, head: Int? = nil) { (self.key, self.head) = (key, head) }
+    init(key: ResourceKey, head: Int? = nil) {
+        self.key = key
+        self.head = head
+    }
 
     var isIdle: Bool { head == nil && queue.isEmpty }
 }

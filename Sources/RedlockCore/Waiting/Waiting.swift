@@ -57,7 +57,10 @@ struct Waiting: Sendable {
         uncontended[key.shortDigest] = nil
         let entry = contentions.add(Contention(key: key, head: index))
         members[index] = .contending(Int32(entry), nil)
-        if isHeld { (contentions[entry].isHeld, contentions[entry].busySince) = (true, now) }
+        if isHeld {
+            contentions[entry].isHeld = true
+            contentions[entry].busySince = now
+        }
         return entry
     }
 }
@@ -73,11 +76,13 @@ extension Waiting {
         // Rarely, that request is alone with another resource. A contention does it no harm.
         if let other = uncontended[key.shortDigest] { _ = makeContention(for: Int(other), at: context.now) }
         guard let entry = contentions.index(of: key) else {
-            (members[index], uncontended[key.shortDigest]) = (.alone(key, isHeld: false), Int32(index))
+            members[index] = .alone(key, isHeld: false)
+            uncontended[key.shortDigest] = Int32(index)
             return turns.append((index, .tryNow))
         }
         if contentions[entry].isIdle {
-            (contentions[entry].head, contentions[entry].lingersUntil) = (index, .distantFuture)
+            contentions[entry].head = index
+            contentions[entry].lingersUntil = .distantFuture
             members[index] = .contending(Int32(entry), nil)
             turns.append((index, .tryNow))
         } else {
@@ -130,7 +135,8 @@ extension Waiting {
         if case .alone(let key, _) = member(index) {
             members[index] = .alone(key, isHeld: true)
         } else if let entry = contention(of: index) {
-            (contentions[entry].isHeld, contentions[entry].latestRefusal) = (true, nil)
+            contentions[entry].isHeld = true
+            contentions[entry].latestRefusal = nil
             contentions[entry].busySince = min(contentions[entry].busySince, context.now)
             if !isShared { answerOverdue(entry) }
         }
@@ -151,7 +157,9 @@ extension Waiting {
         if contentions[entry].isHeld, let holder = contentions[entry].head {
             turns.append((index, .refuseBesideHolder(holder)))
         } else if var refusal = contentions[entry].latestRefusal {
-            (refusal.attempts, refusal.ahead, refusal.pause) = (0, .contender, nil)
+            refusal.attempts = 0
+            refusal.ahead = .contender
+            refusal.pause = nil
             turns.append((index, .refuse(refusal)))
         } else {
             guard !exchange(&contentions[entry].queue[queued].isOverdue, with: true) else { return }
@@ -255,7 +263,8 @@ extension Waiting {
             return remove(index, effects: &effects)
         }
         let end = effects.now + Limits.contentionLinger
-        (contentions[index].latestRefusal, contentions[index].busySince) = (nil, .distantFuture)
+        contentions[index].latestRefusal = nil
+        contentions[index].busySince = .distantFuture
         contentions[index].lingersUntil = end
         lingering.append((contentions.id(of: index), end))
     }

@@ -8,7 +8,10 @@ package struct Script: Sendable {
     package let source: String
     package let digest: String
 
-    package init(_ source: String) { (self.source, digest) = (source, sha1(of: source)) }
+    package init(_ source: String) {
+        self.source = source
+        digest = sha1(of: source)
+    }
 }
 
 extension Script {

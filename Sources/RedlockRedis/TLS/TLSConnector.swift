@@ -80,7 +80,10 @@ final class TLSConnector {
     func connect() throws(TLSFailure) -> any TransportSecurity {
         #if TLS
         let context = try TLSContext.cache.latest(settings)
-        if context !== self.context { (self.context, resumption) = (context, TLSResumption()) }
+        if context !== self.context {
+            self.context = context
+            resumption = TLSResumption()
+        }
         return try TLSSession(context, settings: settings, host: host, resumption: resumption)
         #else
         throw TLSFailure(.settings, TLSSettings.missing)

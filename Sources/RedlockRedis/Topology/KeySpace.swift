@@ -18,7 +18,8 @@ package struct KeySpace: Hashable, Sendable {
 
     /// The keys on a single server.
     package init(prefix: [UInt8] = [], partition: Partition = Partition()) {
-        (self.prefix, self.partition) = (prefix, partition)
+        self.prefix = prefix
+        self.partition = partition
     }
 
     /// The same client's keys on a cluster.

@@ -10,7 +10,10 @@ package struct Partition: Hashable, Sendable {
     package let index: Int
     package let count: Int
 
-    package init(_ index: Int = 0, of count: Int = 1) { (self.index, self.count) = (index, count) }
+    package init(_ index: Int = 0, of count: Int = 1) {
+        self.index = index
+        self.count = count
+    }
 
     /// The partition of a key: its hash slot modulo the count. So keys with the same `{tag}` share a partition.
     package init(ofKey key: [UInt8], count: Int) {

@@ -79,7 +79,10 @@ struct LinkFailure: Error, Equatable {
     let reason: String
     let kind: Outage
 
-    init(_ reason: String, kind: Outage) { (self.reason, self.kind) = (reason, kind) }
+    init(_ reason: String, kind: Outage) {
+        self.reason = reason
+        self.kind = kind
+    }
 }
 
 extension [String] {

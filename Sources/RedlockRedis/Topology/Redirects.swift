@@ -30,7 +30,10 @@ final class Redirects: ReplySource {
         from source: RedisSocket, at owner: NodeAddress.Endpoint, by connectors: Connectors,
         addressOfMember: @escaping (NodeAddress.Endpoint) -> NodeAddress
     ) {
-        (self.source, self.owner, self.connectors, self.addressOfMember) = (source, owner, connectors, addressOfMember)
+        self.source = source
+        self.owner = owner
+        self.connectors = connectors
+        self.addressOfMember = addressOfMember
     }
 
     func expectReply(to command: [UInt8], mayFollow: Bool) {

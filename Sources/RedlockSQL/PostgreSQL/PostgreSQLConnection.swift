@@ -56,7 +56,8 @@ internal import RedlockIO
     ) {
         statements = PostgreSQLStatements(schema: address.schema)
         self.loop = loop
-        (self.address, self.connector) = (address, connector)
+        self.address = address
+        self.connector = connector
         self.handler = handler
     }
 
@@ -92,7 +93,8 @@ extension PostgreSQLConnection {
     }
 
     private func discover(_ handle: PostgreSQLHandle) {
-        (phase, self.handle) = (.discovering, handle)
+        phase = .discovering
+        self.handle = handle
         do throws(EventLoop.SystemError) {
             socket = try ForeignSocket(unsafe libpq.PQsocket(connection), interest: .read, loop: loop) { [self] in
                 ready()
