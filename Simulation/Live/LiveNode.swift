@@ -281,13 +281,13 @@ final class LiveNode: @unchecked Sendable {
         return Int64(text) ?? 0
     }
 
-    func setNumber(of resource: Int, to number: String) {
+    func setCounter(of resource: Int, to number: String) {
         current.command("SET", LiveKeys.counterKey(of: resource), number)
     }
 
     func setNumbers(to number: Int64, resources: Int) {
         for resource in 0..<resources where self.number(of: resource) < number {
-            setNumber(of: resource, to: String(number))
+            setCounter(of: resource, to: String(number))
         }
     }
 

@@ -222,7 +222,7 @@ extension LiveRun {
             guard let number = fault.correction(on: node, of: numbers, among: schedule.faults, options: options) else {
                 continue
             }
-            nodes[node].setNumber(of: resource, to: String(number))
+            nodes[node].setCounter(of: resource, to: String(number))
         }
     }
 

@@ -70,7 +70,7 @@ extension Redlock {
         /// The longest random time that is added to ``retryDelay``. Default 100 ms; 0 to 1 minute.
         package var retryJitter: Duration = .milliseconds(100)
 
-        /// How long a waiting caller that hears nothing pauses before it asks the nodes again. Default 1 s; 1 ms to
+        /// How long a waiting caller that gets no notification pauses before it asks the nodes again. Default 1 s; 1 ms to
         /// 1 hour. The pause is random: from this to 1.5 times this.
         ///
         /// It covers releases of which this client gets no message: clients of other Redlock libraries publish none, a

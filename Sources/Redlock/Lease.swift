@@ -69,7 +69,7 @@ extension Lease {
         let now = driver.clock.now()
         return Duration(
             state.withLock {
-                $0.releaseBegun || $0.isDoubted || $0.loss != nil ? .zero : max($0.validUntil - now, .zero)
+                $0.releaseBegun || $0.needsCheck || $0.loss != nil ? .zero : max($0.validUntil - now, .zero)
             })
     }
 
@@ -84,7 +84,7 @@ extension Lease {
     /// check if it can.
     public var isValid: Bool {
         let now = driver.clock.now()
-        return state.withLock { now < $0.validUntil && $0.loss == nil && !$0.releaseBegun && !$0.isDoubted }
+        return state.withLock { now < $0.validUntil && $0.loss == nil && !$0.releaseBegun && !$0.needsCheck }
     }
 
     /// Whether the lease is valid, but its loss has become likely. It is at risk in three cases:
@@ -106,14 +106,14 @@ extension Lease {
         state.withLock { $0.loss }
     }
 
-    /// Returns the loss; nil if the lease is not over. If the lease is in doubt, the function waits for its check
-    /// first. If the validity is over but the coordinator did not run since then, the function waits for the
-    /// coordinator, which knows the reason.
+    /// Returns the loss; nil if the lease is not over. If the lease is being checked, the function waits for its check
+    /// first. If the validity is over but the driver did not run since then, the function waits for the
+    /// driver, which knows the reason.
     package func lossOrLapse() async -> RedlockError? {
         await waitForCheck()
         if let loss { return loss }
         guard isOver else { return nil }
-        // The coordinator may have extended the lease without having noted it here yet.
+        // The driver may have extended the lease without having noted it here yet.
         await Suspension.wait { driver.post(.afterEarlier($0)) }
         guard isOver else { return loss }
         let answering = Answering<RedlockError?>()
@@ -121,7 +121,7 @@ extension Lease {
             ?? RedlockError(.lost, Loss.Reason.expired.message, resource: resource)
     }
 
-    /// Returns ``isValid``. If the lease is in doubt, the function waits for the check first.
+    /// Returns ``isValid``. If the lease is being checked, the function waits for the check first.
     @inline(__always)
     package func isValidAfterCheck() async -> Bool {
         if isValid { return true }
@@ -129,7 +129,7 @@ extension Lease {
         return isValid
     }
 
-    /// Waits for the extension that ends the doubt: at most for the node timeout.
+    /// Waits for the renewal that checks the lease: at most for the node timeout.
     private func waitForCheck() async {
         await Suspension.wait { if !state.awaitCheck($0) { $0.resumeHere() } }
     }

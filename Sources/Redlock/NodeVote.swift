@@ -109,7 +109,7 @@ extension NodeVote {
             case .failed(.connectionLost(let reason)): (.unreachable, reason)
             case .failed(.errorReply(let text)): (.errorReply, text)
             case .failed(.protocolViolation(let what)): (.errorReply, "unexpected reply: \(what)")
-            case .failed(.implausibleNumber(let number)): (.errorReply, Self.implausible(number))
+            case .failed(.implausibleCounter(let number)): (.errorReply, Self.implausible(number))
             case .failed(.overloaded): (.overloaded, "")
             case .failed(.sameServer(let first)): (.sameServer, "the same server as \(name(first))")
             case .failed(.quarantined(let quarantine, let moment)):

@@ -178,7 +178,7 @@ extension LockStatus {
                 Node(
                     node: names[index],
                     owners: (key.value?.holders ?? []).map { Owner($0) },
-                    remaining: key.value == nil ? nil : Self.duration(key.remaining), fencingToken: key.fencingNumber,
+                    remaining: key.value == nil ? nil : Self.duration(key.remaining), fencingToken: key.fencingCounter,
                     waiting: key.subscribers, revision: key.revision, failure: nil)
             case .failure(let error):
                 Node(

@@ -32,7 +32,7 @@ extension Redlock {
                     ? RedlockError(.unavailable, "too few nodes answered", resource: resource)
                     : RedlockError(.heldByAnother, "the holder has not stepped down", resource: resource)
             }
-            // The request is repeated, because the leader may not have heard it.
+            // The request is repeated, because the leader may not have received it.
             if let ownerID = leader?.owner?.ownerID {
                 _ = await send([Command(.requestHandOver, key: key, ownerID: ownerID)])
             }

@@ -41,7 +41,7 @@ enum ForgetCountersCommand {
             throw UsageError("--older-than is required, as in --older-than 30d")
         }
         let nanoseconds = Nanoseconds(age)
-        var removal = NumberRemoval(cutoff: WallClock.microseconds - nanoseconds.count / 1_000, age: nanoseconds)
+        var removal = CounterRemoval(cutoff: WallClock.microseconds - nanoseconds.count / 1_000, age: nanoseconds)
         removal.keySpaces = try NodeOptions.keySpaces(arguments)
         removal.isDry = arguments.has("dry-run")
         removal.rate = try arguments.number("rate", rateLimits, otherwise: removal.rate)
@@ -56,7 +56,7 @@ enum ForgetCountersCommand {
         var isComplete = true
         for address in addresses {
             let report = await Task.detached { [removal] in
-                let progress = { (report: NumberRemoval.Report) in
+                let progress = { (report: CounterRemoval.Report) in
                     Console.progress("\(address): \(report.summary(isDry: removal.isDry))")
                 }
                 if address.store != .redis { return removal.runOnStore(at: address, progress: progress) }
@@ -75,20 +75,20 @@ enum ForgetCountersCommand {
     }
 }
 
-extension NumberRemoval {
+extension CounterRemoval {
     /// Removes numbers from a node of another store than Redis. It blocks.
     fileprivate func runOnStore(at address: NodeAddress, progress: (Report) -> Void) -> Report {
         var report = Report()
         #if Etcd
         if address.store == .etcd {
-            func showProgress(_ found: EtcdNumbers.Report) {
+            func showProgress(_ found: EtcdCounters.Report) {
                 report.lowWaterMark = found.lowWaterMark
                 report.numbers = Int64(found.numbers)
                 report.deleted = Int64(found.deleted)
                 report.failure = found.failure
             }
             showProgress(
-                EtcdNumbers.forget(upTo: cutoff, age: age, at: address, prefix: keySpaces[0].prefix, isDry: isDry) {
+                EtcdCounters.forget(upTo: cutoff, age: age, at: address, prefix: keySpaces[0].prefix, isDry: isDry) {
                     showProgress($0)
                     progress(report)
                 })
@@ -111,7 +111,7 @@ extension NumberRemoval {
     }
 }
 
-extension NumberRemoval.Report {
+extension CounterRemoval.Report {
     fileprivate func summary(isDry: Bool) -> String {
         var text = "\(numbers) counters, \(deleted) \(isDry ? "would be deleted" : "deleted")"
         if lowWaterMark > 0 { text += ", low-water mark \(lowWaterMark)" }

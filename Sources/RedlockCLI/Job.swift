@@ -10,7 +10,7 @@ final class Job {
 
         var description: String { cause.description }
         var exitCode: Int32 {
-            if cause.isScarcity { return ExitCode.system }
+            if cause.isOutOfResources { return ExitCode.system }
             return cause.number == ENOENT ? ExitCode.notFound : ExitCode.cannotExecute
         }
     }
@@ -302,7 +302,7 @@ extension Job {
     /// Waits until the group is empty, or until it has been killed after the loss of the lock. With `--forever` it always
     /// waits, because the next run must not start beside it.
     private func waitForRest(of child: ChildProcess) async {
-        var nextLook = ContinuousClock.now + Self.groupPatience
+        var nextCheck = ContinuousClock.now + Self.groupPatience
         var isReported = false
         while descendants.areThere(of: child) {
             if let killTime, killTime <= .now {
@@ -310,16 +310,16 @@ extension Job {
                 // A process may have forked just before the signal, so that is repeated. One that hangs in the kernel never ends.
                 if settings.rest != .ended, killTime + Self.killPatience <= .now { return }
             }
-            if nextLook <= .now {
+            if nextCheck <= .now {
                 if !isReported { log.waitingForDescendants(descendants.members(), mayLeave: killTime == nil) }
-                nextLook = .now + Self.groupPatience
+                nextCheck = .now + Self.groupPatience
                 isReported = true
             }
             // Without the group, each check reads all of /proc.
             await MainThread.sleep(
                 until: min(
                     .now + Self.groupInterval * (child.hasGroup ? 1 : 10),
-                    max(killTime ?? nextLook, .now + Self.groupInterval)))
+                    max(killTime ?? nextCheck, .now + Self.groupInterval)))
         }
     }
 

@@ -79,7 +79,7 @@ final class RecordEditor {
         let deadline = BootClock.nanoseconds + timeout.count
         while let event = link.next(until: deadline) {
             if case .closed(let reason, _) = event { throw Failure(description: reason) }
-            if case .complained = event { continue }
+            if case .handshakeError = event { continue }
             return event
         }
         throw Failure(description: "it did not answer within \(timeout.secondsRoundedUp) s")

@@ -50,7 +50,7 @@ struct WaitNotice: Sendable {
         return nil
     }
 
-    /// The text for a wait that takes long; nil if one was printed already, or if the wait is no news.
+    /// The text for a wait that takes long; nil if one was printed already, or if the wait is expected.
     ///
     /// - Parameter isWatched: Whether a person reads along. Otherwise it is normal to wait for a holder, and cron must not
     ///   send a mail about it.

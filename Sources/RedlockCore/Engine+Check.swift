@@ -32,7 +32,7 @@ extension Engine {
     ///
     /// It reads every request. Script tests and the simulator call it after every batch, and the library does not.
     package func check() -> Invariant? {
-        guard !nodes.hasNews else { return .news }
+        guard !nodes.hasEvents else { return .news }
         let waiting = requests.waiting
         guard !waiting.hasTurns else { return .turns }
         guard !requests.locks.hasChanges else { return .changes }

@@ -125,7 +125,7 @@ extension Engine {
             effects.nodes.handleHandshake(
                 node, on: connection, handshake: handshake, isWanted: { requests.locks.wants($0) }, into: &effects.batch
             )
-        case .complained(let node, let connection, let text):
+        case .handshakeError(let node, let connection, let text):
             effects.nodes.recordHandshakeError(node, on: connection, text: text)
         case .disconnected(let node, let connection, let reason, let kind):
             effects.nodes.handleDisconnect(node, on: connection, reason: reason, kind: kind, into: &effects.batch)
@@ -137,7 +137,7 @@ extension Engine {
             return
         case .pushed(let node, let connection, let push):
             effects.nodes.handlePush(node, on: connection, push: push, into: &effects.batch)
-        case .timer(let heardUntil): handleTimer(heardUntil: heardUntil, effects: &effects)
+        case .timer(let receivedUntil): handleTimer(receivedUntil: receivedUntil, effects: &effects)
         case .shutdown: beginShutdown(effects: &effects)
         case .votesEnded: endShutdown(effects: &effects)
         }
@@ -155,33 +155,33 @@ extension Engine {
         requests.record(vote, reply: (sent.command.verb, answer), from: node, for: sent.purpose, effects: &effects)
     }
 
-    private mutating func routeNews(effects: inout Effects) {
-        while let (node, news) = effects.nodes.nextNews(&effects.batch) {
-            if case .failed(.adminRequest(let id), let failure) = news {
+    private mutating func routeNodeEvents(effects: inout Effects) {
+        while let (node, event) = effects.nodes.nextEvent(&effects.batch) {
+            if case .failed(.adminRequest(let id), let failure) = event {
                 adminRequests.record(.failed(failure), answer: nil, from: node, id: id, into: &effects.batch)
             } else {
-                requests.receive(news, of: node, effects: &effects)
+                requests.receive(event, of: node, effects: &effects)
             }
         }
     }
 
     /// Follows up one input, or one answer of many, so that a batch has the same effect as its parts one by one.
     private mutating func finishInput(effects: inout Effects) {
-        if effects.nodes.hasNews { routeNews(effects: &effects) }
+        if effects.nodes.hasEvents { routeNodeEvents(effects: &effects) }
         requests.settle(effects: &effects)
         if shutdown == .draining, isDrained(effects.nodes) { awaitVotes(effects: &effects) }
     }
 
-    private mutating func handleTimer(heardUntil: Instant, effects: inout Effects) {
+    private mutating func handleTimer(receivedUntil: Instant, effects: inout Effects) {
         for node in effects.nodes.all {
-            var timer = effects.nodes.beginTimer(of: node, heardUntil: heardUntil)
+            var timer = effects.nodes.beginTimer(of: node, receivedUntil: receivedUntil)
             while effects.nodes.handleNextDue(&timer, isHolding: requests.isHolding, into: &effects.batch) {
-                routeNews(effects: &effects)
+                routeNodeEvents(effects: &effects)
             }
             requests.applyChanges(effects: &effects)
         }
         effects.nodes.handleSubscriptionsTimer(&effects.batch)
-        routeNews(effects: &effects)
+        routeNodeEvents(effects: &effects)
         requests.handleTimer(effects: &effects)
     }
 }
@@ -207,7 +207,7 @@ extension Engine {
     /// A quorum has decided each release, but the slower nodes would keep their keys if the connections were closed now.
     private mutating func awaitVotes(effects: inout Effects) {
         effects.nodes.dropQueued()
-        routeNews(effects: &effects)
+        routeNodeEvents(effects: &effects)
         shutdown = .awaitingVotes
         effects.batch.directives.append(.awaitVotes)
     }
@@ -216,7 +216,7 @@ extension Engine {
         // A release that has timed out meanwhile may have to be awaited for longer.
         guard isDrained(effects.nodes) else { return shutdown = .draining }
         for node in effects.nodes.all { effects.nodes.close(node, into: &effects.batch) }
-        routeNews(effects: &effects)
+        routeNodeEvents(effects: &effects)
         shutdown = .done
         _ = effects.batch.flushParts()
         effects.batch.directives.append(.closed)
@@ -237,7 +237,7 @@ extension Engine {
         case .adminRequest(let id, _):
             effects.answer(
                 .adminAnswered(id, AdminRequests.answersAfterShutdown(nodes: effects.nodes.all.count, at: effects.now)))
-        case .start, .drop, .release, .beginWork, .cancel, .connected, .complained, .disconnected, .answers,
+        case .start, .drop, .release, .beginWork, .cancel, .connected, .handshakeError, .disconnected, .answers,
             .pushed,
             .timer, .shutdown, .votesEnded:
             break

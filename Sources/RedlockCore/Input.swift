@@ -23,16 +23,16 @@ package enum Input: Sendable {
     /// The node is dialled, authenticated and identified.
     indirect case connected(node: Int, ConnectionID, Handshake)
     /// The node answered a part of the handshake with an error. That may be why it never answers the rest.
-    case complained(node: Int, ConnectionID, String)
+    case handshakeError(node: Int, ConnectionID, String)
     /// The connection ended, or could not be made.
     case disconnected(node: Int, ConnectionID, reason: String, kind: Outage = .unreachable)
     /// The answers to the oldest unanswered commands on this connection, as many as have come together.
     case answers(node: Int, ConnectionID, [Answer])
     /// A message or an answer on a subscription connection.
     case pushed(node: Int, ConnectionID, Push)
-    /// ``Engine/nextDeadline`` has come. `heardUntil`: the shell has passed in the answers that arrived by this instant.
+    /// ``Engine/nextDeadline`` has come. `receivedUntil`: the shell has passed in the answers that arrived by this instant.
     /// It may have been delayed since, so no command times out whose deadline is later.
-    case timer(heardUntil: Instant = .distantFuture)
+    case timer(receivedUntil: Instant = .distantFuture)
     /// Refuse requests that wait, inform holders, and close once every lease is released or over.
     case shutdown
     /// The answer to ``Directive/awaitVotes``.
@@ -85,7 +85,7 @@ package enum CallerAnswer: Sendable {
     case recovered(LockID, validUntil: Instant)
     /// The client's wall clock gained on its boot clock, so the lease is checked again. Until it is extended or lost,
     /// it is valid only until this instant, which may have come.
-    case doubted(LockID, validUntil: Instant)
+    case validityReduced(LockID, validUntil: Instant)
     case lost(LockID, Loss)
     /// The release has found that a quorum lacks the key, although the lease was valid. ``released(_:)`` follows.
     case foundGone(LockID, Loss)

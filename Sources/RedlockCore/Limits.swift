@@ -72,7 +72,7 @@ package enum Limits {
     /// Requests that an engine serves at the same time: waiting, held or being released.
     package static let locks = 1 << 24
 
-    /// Resources that one process subscribes to. Requests for further resources do not hear of releases, and retry by
+    /// Resources that one process subscribes to. Requests for further resources are not notified of releases, and retry by
     /// the clock.
     package static let watchedResources = 65_536
 

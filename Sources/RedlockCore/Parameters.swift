@@ -21,7 +21,7 @@ package struct Parameters: Sendable {
     package var driftPartsPerMillion: Int64 = 10_000
     package var retryDelay: Nanoseconds = .milliseconds(100)
     package var retryJitter: Nanoseconds = .milliseconds(100)
-    /// The shortest time after which a waiter that hears nothing asks again; the longest is half as much again.
+    /// The shortest time after which a waiter that gets no notification asks again; the longest is half as much again.
     package var fallbackDelay: Nanoseconds = .seconds(1)
     /// How long before the end of validity a loss is reported; nil for a tenth of the TTL.
     package var lossMargin: Nanoseconds?

@@ -44,7 +44,7 @@ package enum Vote: Hashable, Sendable {
         /// The node's reply is not an answer to the command.
         case protocolViolation(String)
         /// The node reported a fencing token that clocks and raises do not explain. The number is not adopted.
-        case implausibleNumber(Int64)
+        case implausibleCounter(Int64)
         /// Not asked, because too many commands wait for the nodes already.
         case overloaded
         /// Not asked or not counted, because locks that the node granted may be gone without its knowledge. The vote
@@ -78,7 +78,7 @@ package struct Tally: Sendable {
         self.nodes = NodeSet(first: nodes)
     }
 
-    /// Records a vote. A later vote of a node replaces an earlier one: an answer after the time-out is still news.
+    /// Records a vote. A later vote of a node replaces an earlier one: an answer after the time-out still counts.
     mutating func record(_ vote: Vote, of node: Int) {
         precondition(nodes.contains(node), "only a node of the list votes")
         let one = NodeSet(node)

@@ -3,7 +3,7 @@ internal import RedlockJSON
 internal import RedlockCore
 internal import RedlockIO
 
-/// The link for subscriptions to one etcd cluster: one watch for the end of all locks. It hears of releases and of locks that have
+/// The link for subscriptions to one etcd cluster: one watch for the end of all locks. It learns of releases and of locks that have
 /// expired.
 final class EtcdListener {
     private let session: EtcdSession
@@ -56,7 +56,7 @@ final class EtcdListener {
         return .message(.free, key: Array(key))
     }
 
-    /// The watch is there already, so a subscription only says what this client wants to hear.
+    /// The watch is there already, so a subscription only says which events this client wants.
     func take(_ isWanted: Bool, key: [UInt8]) {
         guard isOpen else { return }
         if isWanted { keys.insert(key) } else { keys.remove(key) }

@@ -292,11 +292,11 @@ extension EtcdScript {
             let responses = result.responses
             guard responses.count == ranges.count else { return .answer(Self.tooFewResponses) }
             let number = responses[1].pair.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }
-            guard let pair = responses[0].pair else { return .answer(.key(KeyReport(fencingNumber: number))) }
+            guard let pair = responses[0].pair else { return .answer(.key(KeyReport(fencingCounter: number))) }
             return Self.remaining(of: pair) {
                 .key(
                     KeyReport(
-                        value: StoredValue(pair.value), remaining: $0, fencingNumber: number, revision: pair.revision))
+                        value: StoredValue(pair.value), remaining: $0, fencingCounter: number, revision: pair.revision))
             }
         }
     }

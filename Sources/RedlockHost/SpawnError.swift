@@ -9,7 +9,7 @@ extension ChildProcess {
         package let number: Int32
 
         /// Whether the system has no descriptor, process or memory left. That is no fault of the program.
-        package var isScarcity: Bool { [EMFILE, ENFILE, EAGAIN, ENOMEM].contains(number) }
+        package var isOutOfResources: Bool { [EMFILE, ENFILE, EAGAIN, ENOMEM].contains(number) }
 
         package init(program: [UInt8], number: Int32) {
             self.number = number

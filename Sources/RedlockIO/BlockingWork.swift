@@ -1,6 +1,6 @@
 internal import RedlockPlatform
 
-/// Runs work that may block on a thread of its own, and answers in a later loop iteration of the event loop.
+/// Runs work that may block on a thread of its own, and answers in a later iteration of the event loop.
 ///
 /// Work cannot be interrupted, so that of a caller who has given up runs on. If the limit of threads is reached, the next caller
 /// gets the result of the latest one.
@@ -27,14 +27,14 @@ package final class BlockingWork<Value> {
         guard running.count < threads else { return }
         runs += 1
         running.append(runs)
-        let (number, worker) = (runs, Passage(self))
-        let finish: @Sendable (Passage<Value>) -> Void = { [loop] result in
+        let (number, worker) = (runs, UncheckedSendable(self))
+        let finish: @Sendable (UncheckedSendable<Value>) -> Void = { [loop] result in
             loop.perform { worker.content.finish(number, value: result.content) }
         }
         do throws(ThreadError) {
-            try startThread("redlock-worker") { finish(Passage(work())) }
+            try startThread("redlock-worker") { finish(UncheckedSendable(work())) }
         } catch {
-            finish(Passage(failure(error.description)))
+            finish(UncheckedSendable(failure(error.description)))
         }
     }
 
@@ -48,8 +48,8 @@ package final class BlockingWork<Value> {
     }
 }
 
-/// Passes a value through a thread or a task, which does not use it afterwards, to a loop iteration of the loop.
-struct Passage<Content>: @unchecked Sendable {
+/// Passes a value through a thread or a task, which does not use it afterwards, to the event loop.
+struct UncheckedSendable<Content>: @unchecked Sendable {
     let content: Content
 
     init(_ content: Content) { self.content = content }

@@ -5,7 +5,7 @@ package enum LinkEvent {
     /// The link is open. The node accepted the client and described itself in the handshake.
     indirect case connected(Handshake)
     /// The first error in reply to the handshake. The link may still open.
-    case complained(String)
+    case handshakeError(String)
     /// Answers to the oldest unanswered commands, in order: all that arrived together.
     case answers([Answer])
     /// What arrived on a link for subscriptions.

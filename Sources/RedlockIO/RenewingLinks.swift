@@ -53,7 +53,7 @@ package final class RenewingLinks: NodeLinks {
             links.connect(node, handler)
         } else {
             nodes[node].waiting = handler
-            if nodes[node].isFetching { handler(.complained("waiting for its credentials")) }
+            if nodes[node].isFetching { handler(.handshakeError("waiting for its credentials")) }
         }
         if !nodes[node].isFetching { fetch(node) }
     }
@@ -108,7 +108,7 @@ extension RenewingLinks {
                 or: { .failure(NodeAddress.ParseError(description: $0)) },
                 answer: { [weak self] in self?.finish($0, of: node, number: number) })
         case .closure(let closure):
-            let links = Passage(self)
+            let links = UncheckedSendable(self)
             nodes[node].task = Task.detached { [loop] in
                 let outcome: Outcome
                 do { outcome = .success(try await closure()) } catch { outcome = .failure(error) }

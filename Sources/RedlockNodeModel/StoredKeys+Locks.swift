@@ -34,7 +34,7 @@ extension StoredKeys {
                 return (isForeign ? .refused() : .missing, .nothing)
             }
             let answer = accept(number, resources: resources, isFirstWrite: true)
-            return (answer, answer == .granted ? .numbered(owner: held(resources[0])) : .nothing)
+            return (answer, answer == .granted ? .counterRaised(owner: held(resources[0])) : .nothing)
         case .extend(let milliseconds):
             guard !isForeign else { return (.refused(), .nothing) }
             return isGone ? (.missing, .nothing) : prolong(entry(milliseconds), resources: resources)
@@ -119,7 +119,7 @@ extension StoredKeys {
         guard number > top else { return .tooLow(top) }
         if isFirstWrite, let error = memoryError { return .error(error) }
         for resource in resources {
-            setNumber(resource, to: number)
+            setCounter(resource, to: number)
         }
         return .granted
     }

@@ -81,8 +81,8 @@ extension StoredKeys {
                 ownerID: .anonymous, expiresAt: max(head.expiresAt, wall + 1), origin: Origin(attempt: -1))
             keys[resource]?.form = .reserved(order)
         }
-        let isNews = isFree ? form != .reserved(order) : mayShare && form == .sharedHolders(head.waiter.want)
-        if isNews, order != command.order { published.append((resource, .turn(order))) }
+        let mustNotify = isFree ? form != .reserved(order) : mayShare && form == .sharedHolders(head.waiter.want)
+        if mustNotify, order != command.order { published.append((resource, .turn(order))) }
     }
 
     mutating func afterRelease(_ command: Command, resource: Int, isDeleted: Bool, at wall: Int64) {

@@ -72,7 +72,7 @@ package struct StoredKeys: Sendable {
         /// A release left the lock in the key.
         case left
         /// A number was raised while this key existed.
-        case numbered(owner: Entry?)
+        case counterRaised(owner: Entry?)
     }
 
     /// The scripts of the library. Those that always come with their text are left out.
@@ -208,7 +208,7 @@ extension StoredKeys {
 
     package mutating func forgetQueues() { queues = queues.map { _ in Queue() } }
 
-    package mutating func forgetNumber(_ resource: Int) {
+    package mutating func forgetCounter(_ resource: Int) {
         recordChange(resource)
         numbers[resource] = 0
     }
@@ -327,7 +327,7 @@ extension StoredKeys {
         }
         report.waiters = queues[resource].entries.prefix(Limits.reportedWaiters).filter { $0.counts(at: wall) }.map(
             \.waiter)
-        report.fencingNumber = numbers[resource] > 0 ? numbers[resource] : nil
+        report.fencingCounter = numbers[resource] > 0 ? numbers[resource] : nil
         report.subscribers = subscribers
         return report
     }
@@ -370,16 +370,16 @@ extension StoredKeys {
         lowWaterMark = max(lowWaterMark, horizon)
         let cutoff = max(lowWaterMark, horizon)
         for resource in numbers.indices where numbers[resource] > 0 && numbers[resource] <= cutoff {
-            forgetNumber(resource)
+            forgetCounter(resource)
         }
     }
 
     /// Stores this number for all resources that have a lower one. Lowering a number would be the same as losing it.
     package mutating func setNumbers(to number: Int64) {
-        for resource in numbers.indices where highest(resource) < number { setNumber(resource, to: number) }
+        for resource in numbers.indices where highest(resource) < number { setCounter(resource, to: number) }
     }
 
-    package mutating func setNumber(_ resource: Int, to number: Int64) {
+    package mutating func setCounter(_ resource: Int, to number: Int64) {
         recordChange(resource)
         numbers[resource] = number
     }

@@ -88,7 +88,7 @@ extension Answer {
             if case .sharedHolders = report.value { report.holderCount = beside.count }
         }
         report.waiters = beside.waiters
-        if case .text(let text) = replies[2] { report.fencingNumber = Int64(text) }
+        if case .text(let text) = replies[2] { report.fencingCounter = Int64(text) }
         if case .list(let pair) = replies[3], pair.count == 2, case .integer(let count) = pair[1] {
             report.subscribers = Int(count)
         }

@@ -173,7 +173,7 @@ extension NodeConnection {
         // show that.
         guard opening?.complaint == nil, command != "CLIENT", !Reply.error(text).showsCluster else { return }
         opening?.complaint = words
-        handler(.complained(words))
+        handler(.handshakeError(words))
     }
 }
 

@@ -89,7 +89,7 @@ final class RedisLink {
             case .connected(let handshake): handleHandshake(handshake)
             case .closed(let reason, let kind):
                 fail(LinkFailure(servers == nil ? reason : "its primary \(server): \(reason)", kind: kind))
-            case .complained, .answers, .pushes: handler?(event)
+            case .handshakeError, .answers, .pushes: handler?(event)
             }
         }
         self.connection = connection

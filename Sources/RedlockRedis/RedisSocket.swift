@@ -4,7 +4,7 @@ internal import RedlockPlatform
 
 /// The bytes of one connection to a server, from the DNS lookup to the end: TCP or a Unix socket, TLS, and the parser of replies.
 ///
-/// Use it only on the event loop; it calls its handlers there. hiredis formats commands and parses replies, but
+/// Use it only on the event loop; it calls its handlers there. hiredis parses replies, but
 /// the socket is ours. The hiredis versions that distributions ship cannot set close-on-exec, try a second address or
 /// suppress SIGPIPE.
 final class RedisSocket {

@@ -52,8 +52,8 @@ struct SQLBatch {
             rest = rest.dropFirst(own.count)
             // If the release of the same key has been carried out already, nobody would release the key again.
             let isLast = position + 1 == open.count || scripts[open[position + 1]].key != script.key
-            if decisionsLeft > 0, isLast, let sequel = script.sequel(own) {
-                scripts[index] = sequel
+            if decisionsLeft > 0, isLast, let followUp = script.followUp(own) {
+                scripts[index] = followUp
                 undecided.append(index)
             } else {
                 answers[index] = script.answer(own)

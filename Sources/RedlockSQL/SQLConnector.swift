@@ -27,7 +27,7 @@ struct SQLConnector<Handle> {
         self.connect = connect
     }
 
-    /// Answers in a later loop iteration of the event loop. A new call replaces an earlier one that was not answered.
+    /// Answers in a later iteration of the event loop. A new call replaces an earlier one that was not answered.
     func dial(_ address: NodeAddress, _ answer: @escaping (Outcome) -> Void) {
         dials.run(
             { [connect] in Outcome { () throws(DialFailure) in try connect(address) } },

@@ -10,7 +10,7 @@ struct SQLScript: Sendable {
     var answer: @Sendable ([SQLResult]) -> Answer
     /// Returns the script that has to follow if the results decide nothing; nil if they do. Another client may have been taking
     /// the key, or deleting its row. A moment later it is known what became of it.
-    var sequel: @Sendable ([SQLResult]) -> SQLScript? = { _ in nil }
+    var followUp: @Sendable ([SQLResult]) -> SQLScript? = { _ in nil }
     /// The key that it may add a row for; nil if it adds none.
     var newKey: [UInt8]?
     var isRelease = false
@@ -58,7 +58,7 @@ extension SQLScript {
             let take = SQLStatement.acquire(
                 key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: false)
             self.init(key, statements: [take]) { $0[0].isTaken ? .granted : .refused() }
-            sequel = {
+            followUp = {
                 $0[0].isTaken
                     ? nil
                     : SQLScript(
@@ -110,7 +110,7 @@ extension SQLScript {
             return take.proposedToken == nil || results[1].changed > 0
                 ? .granted : .tooLow(state?.number ?? Limits.highestFencingToken)
         }
-        sequel = { results in
+        followUp = { results in
             guard !results[0].isTaken, KeyState(results[last]) == nil else { return nil }
             return SQLScript(taking: key, ownerID: ownerID, milliseconds: milliseconds, acquisition: take, label: label)
         }
@@ -134,7 +134,7 @@ extension SQLScript {
         self.init(key, statements: first + [extend, .state(key: key)]) {
             answer($0) ?? .failed(.other, "another process was extending the key")
         }
-        sequel = {
+        followUp = {
             answer($0) == nil
                 ? SQLScript(extending: key, ownerID: ownerID, milliseconds: milliseconds, after: first, without: absent)
                 : nil
@@ -145,7 +145,7 @@ extension SQLScript {
         self.init(key, statements: [.holder(key: key), .number(key: key)] + (notifies ? [.subscribers(key: key)] : []))
         { results in
             var report = Self.report(results[0])
-            report.fencingNumber = results[1][0]
+            report.fencingCounter = results[1][0]
             report.subscribers = notifies ? Int(results[2][0] ?? 0) : nil
             return .key(report)
         }

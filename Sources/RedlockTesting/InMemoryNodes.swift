@@ -265,14 +265,14 @@ extension InMemoryNode {
     }
 
     /// The fencing token of a key; nil if there is none.
-    package func fencingNumber(of key: Resource) -> Int64? {
+    package func fencingCounter(of key: Resource) -> Int64? {
         read { node in
             node.resources[ResourceKey(bytes: key.bytes)].map { node.stored.numbers[$0] }.flatMap { $0 > 0 ? $0 : nil }
         }
     }
 
     package func setFencingNumber(of key: Resource, to number: Int64) {
-        nodes.change(index) { node, _ in node.setNumber(of: key.bytes, to: number) }
+        nodes.change(index) { node, _ in node.setCounter(of: key.bytes, to: number) }
     }
 
     package func forgetScripts() {
@@ -457,8 +457,8 @@ extension InMemoryNodes.Node {
         resources[key].flatMap { stored.keys[$0] }.map { Int($0.origin.connection) } ?? 0
     }
 
-    mutating func setNumber(of key: [UInt8], to number: Int64) {
-        stored.setNumber(resource(of: ResourceKey(bytes: key)), to: number)
+    mutating func setCounter(of key: [UInt8], to number: Int64) {
+        stored.setCounter(resource(of: ResourceKey(bytes: key)), to: number)
     }
 
     private mutating func resource(of key: ResourceKey) -> Int {

@@ -5,10 +5,10 @@ import Testing
 
 @Suite("Findings about fencing counters")
 struct NumberFindingTests {
-    private static let (low, high) = (StoredNumber.number(5), StoredNumber.number(Limits.fencingProposal + 1))
+    private static let (low, high) = (StoredCounter.number(5), StoredCounter.number(Limits.fencingProposal + 1))
 
     /// The findings for nodes with these numbers of one resource, and these low-water marks. Nil is a node of another store.
-    private func findings(_ numbers: [StoredNumber?], lowWaterMarks: [StoredNumber]? = nil, lists: [NodeSet]? = nil)
+    private func findings(_ numbers: [StoredCounter?], lowWaterMarks: [StoredCounter]? = nil, lists: [NodeSet]? = nil)
         -> [Finding]
     {
         var expected = Expectations()
@@ -28,8 +28,8 @@ struct NumberFindingTests {
         arguments: [
             ([high, low, low], ["0"]), ([high, high, low], []), ([.malformed("word"), high, low], ["0", "1"]),
             ([.number(Limits.highestFencingToken), high, low, low], ["0", "1"]), ([high], []),
-        ] as [([StoredNumber], [String])])
-    func witnesses(numbers: [StoredNumber], bad: [String]) {
+        ] as [([StoredCounter], [String])])
+    func witnesses(numbers: [StoredCounter], bad: [String]) {
         #expect(findings(numbers).flatMap(\.nodes) == bad)
     }
 
@@ -48,7 +48,7 @@ struct NumberFindingTests {
 
     @Test("A low-water mark beyond clocks is right if other low-water marks confirm it, and then confirms a number")
     func lowWaterMarks() {
-        let (high, missing) = (Self.high, StoredNumber.missing)
+        let (high, missing) = (Self.high, StoredCounter.missing)
         #expect(findings([high, missing, missing], lowWaterMarks: [high, high, high]).isEmpty)
         #expect(
             findings([missing, missing, missing], lowWaterMarks: [high, missing, missing]).map(\.code) == [
@@ -58,7 +58,7 @@ struct NumberFindingTests {
 
     @Test("A low-water mark that stands for a number needs witnesses for that resource")
     func lowWaterMarkAmongNumbers() {
-        let (high, missing) = (Self.high, StoredNumber.missing)
+        let (high, missing) = (Self.high, StoredCounter.missing)
         let found = findings([Self.low, missing, Self.low], lowWaterMarks: [high, high, missing])
         #expect(found.map(\.code) == [.badLowWaterMark] && found.flatMap(\.nodes) == ["1"])
     }

@@ -155,7 +155,7 @@ struct ClockWatchTests {
         RedlockCoreTests.play(nodes: 5, { ($0.watchesClocks, $0.nodeTimeout) = (true, .seconds(3)) }) { script in
             Self.settle(script)
             _ = Self.hold(script, ttl: .seconds(50))
-            script.setNumber(9_000, on: 0, key: "fenced")
+            script.setCounter(9_000, on: 0, key: "fenced")
             script.acquire("fenced", wallClock: 1_000)
             for node in 0..<2 { script.serve(node) }
             script.setClock(0, by: .seconds(30))

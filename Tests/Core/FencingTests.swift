@@ -68,8 +68,8 @@ import Testing
     @Test("A late node that has the raised number already is not offered it")
     func lateAndEqual() {
         play(nodes: 5) { script in
-            for node in 0..<3 { script.setNumber(7_000, on: node) }
-            script.setNumber(7_001, on: 3)
+            for node in 0..<3 { script.setCounter(7_000, on: node) }
+            script.setCounter(7_001, on: 3)
             script.acquire(wallClock: 1_000)
             for node in 0..<4 { script.reply(node, script.execute(script.unanswered(node)[0], on: node)) }
             #expect(script.operations(0).last == .verb(.raise(to: 7_001)))
@@ -122,7 +122,7 @@ import Testing
             for node in 0..<3 { script.serve(node) }
             let other = script.acquire("other", ttl: .seconds(50))
             for node in 0..<3 { script.serve(node) }
-            for node in 0..<3 { script.setNumber(7_000, on: node) }
+            for node in 0..<3 { script.setCounter(7_000, on: node) }
             let lock = script.acquire(wallClock: 5_000)
             for node in 0..<3 { script.reply(node, script.execute(script.unanswered(node)[0], on: node)) }
             #expect(script.operations(2).last == .verb(.raise(to: 7_001)))
@@ -231,7 +231,7 @@ import Testing
     @Test("The next attempt starts above a raised number")
     func knownRaise() {
         play(nodes: 1) { script in
-            script.setNumber(9_000, on: 0)
+            script.setCounter(9_000, on: 0)
             let lock = script.acquire(wallClock: 5_000)
             script.serve(0)
             #expect(token(script.news()) == 9_001)
@@ -319,7 +319,7 @@ import Testing
         play(nodes: 1) { script in
             script.acquire(wallClock: 5_000)
             script.reply(0, .tooLow(Limits.highestFencingToken))
-            #expect(refusal(script.news())?.votes == [.failed(.implausibleNumber(Limits.highestFencingToken))])
+            #expect(refusal(script.news())?.votes == [.failed(.implausibleCounter(Limits.highestFencingToken))])
             script.acquire("other", wallClock: 5_000)
             script.reply(0, .granted)
             script.reply(0, .tooLow(Limits.highestFencingToken - 1))
@@ -336,7 +336,7 @@ import Testing
             (Int64(1 << 53) - 2), Limits.highestFencingToken, Limits.highestFencingToken - 1,
             Limits.fencingProposal + 1,
         ])
-    func implausibleNumber(number: Int64) {
+    func implausibleCounter(number: Int64) {
         play(nodes: 5) { script in
             let lock = script.acquire(wallClock: 5_000)
             script.reply(0...1, .tooLow(number))
@@ -362,8 +362,8 @@ import Testing
             script.reply(0, .tooLow(Limits.highestFencingToken))
             script.reply(1, .tooLow(Limits.fencingProposal + 1))
             let expected: [Vote] = [
-                .failed(.implausibleNumber(Limits.highestFencingToken)),
-                .failed(.implausibleNumber(Limits.fencingProposal + 1)), .pending,
+                .failed(.implausibleCounter(Limits.highestFencingToken)),
+                .failed(.implausibleCounter(Limits.fencingProposal + 1)), .pending,
             ]
             #expect(refusal(script.news()) == Refusal(reason: .unavailable, attempts: 1, votes: expected))
         }
@@ -667,7 +667,7 @@ import Testing
     @Test("A raise is reported to observers")
     func report() {
         play(nodes: 1) { script in
-            script.setNumber(9_000, on: 0)
+            script.setCounter(9_000, on: 0)
             script.acquire(wallClock: 5_000)
             script.serve(0)
             let raised = script.reports.contains {

@@ -199,7 +199,7 @@ private struct Fuzzer {
     private mutating func raiseNumber(of node: Int) {
         let name = Self.keys.randomElement(using: &random)!
         let number = (script.number(on: node, key: name) ?? 1_000_000) + Int64.random(in: 0..<100_000, using: &random)
-        script.setNumber(number, on: node, key: name)
+        script.setCounter(number, on: node, key: name)
     }
 
     private mutating func disconnect(_ node: Int) {

@@ -465,12 +465,12 @@ import Testing
     func unread() {
         play(nodes: 1) { script in
             script.acquire()
-            let heardUntil = script.now + .milliseconds(99)
+            let receivedUntil = script.now + .milliseconds(99)
             script.pause(for: .seconds(3))
-            script.handle(.timer(heardUntil: heardUntil))
+            script.handle(.timer(receivedUntil: receivedUntil))
             #expect(script.news().isEmpty)
             #expect(script.isUp(0))
-            script.handle(.timer(heardUntil: heardUntil + .milliseconds(1)))
+            script.handle(.timer(receivedUntil: receivedUntil + .milliseconds(1)))
             #expect(script.news().count == 1)
         }
     }

@@ -66,7 +66,7 @@ struct LostKeyTests {
     @Test("A node that has lost the key of an attempt when its number is raised is quarantined")
     func raise() {
         Self.play(nodes: 3) { script in
-            for node in 0..<3 { script.setNumber(9_000, on: node) }
+            for node in 0..<3 { script.setCounter(9_000, on: node) }
             script.acquire(wallClock: 1_000)
             for node in 0..<3 { script.reply(node, script.execute(script.unanswered(node)[0], on: node)) }
             Self.strobe(script, 0)

@@ -64,10 +64,10 @@ import Testing
             $0.connectTimeout = .milliseconds(700)
         } script: { script in
             let first = try #require(script.connection(0))
-            script.handle(.complained(node: 0, first, "PING: ERR no"))
-            script.handle(.complained(node: 0, first, "INFO: ERR no"))
+            script.handle(.handshakeError(node: 0, first, "PING: ERR no"))
+            script.handle(.handshakeError(node: 0, first, "INFO: ERR no"))
             while script.dials(0) < 2 { script.advance(to: script.nextDeadline) }
-            script.handle(.complained(node: 0, first, "late"))
+            script.handle(.handshakeError(node: 0, first, "late"))
             while script.dials(0) < 3 { script.advance(to: script.nextDeadline) }
             let reasons = script.reports.compactMap {
                 if case .disconnected(_, let reason, _) = $0 { reason } else { nil }

@@ -490,7 +490,7 @@ extension Script {
             return .key(
                 KeyReport(
                     value: held.map { .lock($0.ownerID, label: "") }, remaining: (held?.expiry ?? now) - now,
-                    fencingNumber: nodes[node].numbers[command.key], subscribers: 0))
+                    fencingCounter: nodes[node].numbers[command.key], subscribers: 0))
         }
     }
 
@@ -552,7 +552,7 @@ extension Script {
     }
 
     /// Sets the node's number, as another client would.
-    func setNumber(_ number: Int64, on node: Int, key: String = "resource") {
+    func setCounter(_ number: Int64, on node: Int, key: String = "resource") {
         nodes[node].numbers[[UInt8](key.utf8)] = number
     }
 
@@ -719,7 +719,7 @@ extension Script {
                 complain("an extension is refused before the loss")
             }
             answered(callers, lock)
-        case .doubted(let lock, let validUntil):
+        case .validityReduced(let lock, let validUntil):
             doubts.append(validUntil)
             if accounts[lock]!.isOver { complain("a doubt about no lease") }
             if validUntil > now { accounts[lock]!.validUntil = validUntil }

@@ -60,7 +60,7 @@ import Testing
     func slowFromNow() {
         var session = connected()
         _ = session.submit(entry())
-        _ = session.handleTimer(at: at(900), isHolding: false, heardUntil: instant(100))
+        _ = session.handleTimer(at: at(900), isHolding: false, receivedUntil: instant(100))
     }
 
     @Test("A slow reading of a clock is fresh from its answer, and counts as made half-way")

@@ -56,7 +56,7 @@ struct FencingTests {
         #expect(lease.fencingTokenIfAny == nil)
         await lease.release()
         await redlock.shutdown()
-        #expect(nodes.allSatisfy { $0.fencingNumber(of: "r") == nil })
+        #expect(nodes.allSatisfy { $0.fencingCounter(of: "r") == nil })
     }
 
     @Test("If a node knows a higher number, the token is above it", arguments: Store.all)
@@ -120,12 +120,12 @@ struct FencingTests {
             last = token
             // Before the release, because a slow etcd is not sent an acquire whose release is waiting.
             try await eventually("the number on every other node") {
-                nodes[1...].allSatisfy { $0.fencingNumber(of: "r") == token }
+                nodes[1...].allSatisfy { $0.fencingCounter(of: "r") == token }
             }
             await lease.release()
             await redlock.shutdown()
         }
-        #expect(nodes[0].fencingNumber(of: "r") == value)
+        #expect(nodes[0].fencingCounter(of: "r") == value)
     }
 
     @Test(

@@ -129,9 +129,9 @@ struct StoreNumberTests {
             return outcome.lines.joined()
         }
         #expect(try await run("--dry-run").contains("3 counters, 2 would be deleted"))
-        #expect(server.fencingNumber(of: "lock:a") == old)
+        #expect(server.fencingCounter(of: "lock:a") == old)
         #expect(try await run().contains("3 counters, 2 deleted"))
-        let left = ["lock:a", "lock:b", "other", "lock:new"].map { server.fencingNumber(of: $0) }
+        let left = ["lock:a", "lock:b", "other", "lock:new"].map { server.fencingCounter(of: $0) }
         #expect(left == [nil, nil, old, new])
 
         server.kill()
@@ -143,7 +143,7 @@ struct StoreNumberTests {
         server.setLowWaterMark(to: (1 << 52) + 1)
         let refused = try await Programs.run(command)
         #expect(refused.status == .exited(69) && refused.lines.joined().contains("Correct it"), "\(refused.lines)")
-        #expect(server.fencingNumber(of: "other") == old)
+        #expect(server.fencingCounter(of: "other") == old)
 
         // As if this client's clock were years behind the low-water mark.
         server.setLowWaterMark(to: new)
@@ -166,7 +166,7 @@ struct StoreNumberTests {
             let outcome = try await Programs.run([
                 Programs.redlock, "admin", "forget-counters", "--older-than", "1h", "--node", server.url,
             ])
-            #expect(outcome.status == .exited(69) && server.fencingNumber(of: "r") == 1_000_000, "\(text)")
+            #expect(outcome.status == .exited(69) && server.fencingCounter(of: "r") == 1_000_000, "\(text)")
         }
         // A lock fails at such a low-water mark, and does not take it for another holder.
         server.setLowWaterMark(text: "1700000000000000")

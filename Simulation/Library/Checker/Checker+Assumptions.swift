@@ -42,7 +42,7 @@ extension Checker {
             clients[client].unseenStop = (before.stoppedAt, length)
             clients[client].wallIsBehind += length
             if options.watchesClocks {
-                clients[client].doubtsNodesUntil = now + options.reconnectBound + 2 * before.rules.recovery.count
+                clients[client].distrustsNodesUntil = now + options.reconnectBound + 2 * before.rules.recovery.count
             }
         } else if clients[client].wallIsBehind > 0, wall.reading(at: now) > before.wall.reading(at: now) {
             breach(.bootClocks)
@@ -93,15 +93,15 @@ extension Checker {
 
     // MARK: Fencing tokens
 
-    mutating func recordNumberLost(_ what: HistoryRecord.What, resource: Int, number: Int64?) {
+    mutating func recordCounterLost(_ what: HistoryRecord.What, resource: Int, number: Int64?) {
         guard case .numberLost(let node, _, _) = what else { return }
         fencing.loseNumber(upTo: number ?? .max, of: resource, on: node, at: now)
-        checkLostNumbers()
+        checkLostCounters()
     }
 
     /// Records a breach if lost numbers can do harm: if a client may propose a lower number by its clock. An attempt
     /// under way may have read the clock up to a TTL ago.
-    mutating func checkLostNumbers() {
+    mutating func checkLostCounters() {
         guard options.fencedClients > 0, let lost = fencing.highestLostToken else { return }
         var lowest = Int64.max
         for client in clients.indices.prefix(options.fencedClients) {

@@ -46,7 +46,7 @@ extension Checker {
             callers[caller].renewedAt = now
             if lastFaultAt > callers[caller].askedAt { countCheck(.retention) }
             checkExtension(caller, to: validUntil)
-            endDoubt(caller, validUntil: validUntil)
+            endCheck(caller, validUntil: validUntil)
             extendHold(callers[caller].hold, to: validUntil)
             checkMaximumHold(caller)
         case .notExtended(let caller, let isByNodes):
@@ -64,7 +64,7 @@ extension Checker {
             } else {
                 checkLoad(caller, failure: "lost a lease")
             }
-        case .doubted(let caller, let validUntil): doubt(caller, until: validUntil)
+        case .validityReduced(let caller, let validUntil): doubt(caller, until: validUntil)
         case .releasing(let caller):
             let hold = callers[caller].hold
             callers[caller].wasValid = hold >= 0 && holders.all[hold].isOpen && holders.all[hold].end > now

@@ -60,7 +60,7 @@ extension Checker {
             !findings.breaches.contains(where: { $0.assumption == .clockRates })
         else { return }
         countCheck(.falseAlarm)
-        guard nodes[node].doubtfulUntil == -Clock.never else { return }
+        guard nodes[node].untrustedUntil == -Clock.never else { return }
         violate(
             .falseAlarm,
             message: "\(client: client) quarantined \(node: node), and nothing had happened to its clock or its keys")
@@ -90,7 +90,7 @@ extension Checker {
 
     /// Whether the client has the node's answer that the key is gone. A node that was restarted since the attempt is in
     /// quarantine, or kept its keys.
-    private func isKnownGone(from node: Int, attempt: AttemptScene) -> Bool {
+    private func isKnownGone(from node: Int, attempt: ObservedAttempt) -> Bool {
         attempt.goneFrom.contains(node) && nodes[node].beganAt <= attempt.start
             && links[linkIndex(attempt.client, node: node)].underWay == 0
             && isQuiet(attempt.client, node: node, since: attempt.goneSince)

@@ -8,23 +8,24 @@ import RedlockCore
 extension Checker {
     /// The broken assumption that can explain a failure of this oracle now, for any lease; nil if there is none.
     ///
-    /// - Parameter isNumberLost: Whether lost fencing tokens explain this failure. This depends on the tokens, and not
+    /// - Parameter isCounterLost: Whether lost fencing tokens explain this failure. This depends on the tokens, and not
     ///   on the time.
-    func violatedAssumption(for oracle: Oracle, isNumberLost: Bool = false) -> Breach? {
+    func violatedAssumption(for oracle: Oracle, isCounterLost: Bool = false) -> Breach? {
         findings.breaches.first {
-            $0.assumption.canExplain(oracle) && ($0.assumption == .numbers ? isNumberLost : isInForce($0, since: now))
+            $0.assumption.canExplain(oracle) && ($0.assumption == .numbers ? isCounterLost : isInForce($0, since: now))
         }
     }
 
     /// The broken assumption that explains a failure between two leases, because it has touched one of them.
-    func violatedAssumption(for oracle: Oracle, between one: Int, _ other: Int, isNumberLost: Bool = false) -> Breach? {
+    func violatedAssumption(for oracle: Oracle, between one: Int, _ other: Int, isCounterLost: Bool = false) -> Breach?
+    {
         guard showsKeys(of: one), showsKeys(of: other) else {
-            return violatedAssumption(for: oracle, isNumberLost: isNumberLost)
+            return violatedAssumption(for: oracle, isCounterLost: isCounterLost)
         }
         return findings.breaches.first { breach in
             guard breach.assumption.canExplain(oracle) else { return false }
             switch breach.assumption {
-            case .numbers: return isNumberLost
+            case .numbers: return isCounterLost
             case .oneNodeList: return true
             case .promptWrites: return writes.delays[one] != nil
             case .reclaim: return holders.all[one].isExposed || holders.all[other].isExposed
@@ -55,14 +56,15 @@ extension Checker {
     private var hasOtherLists: Bool { findings.breaches.contains { $0.assumption == .oneNodeList } }
 
     /// Records that a node has set or extended the key of an attempt by this command.
-    mutating func recordPromise(_ operation: Command.Operation, of attempt: Int, on node: Int) {
+    mutating func recordKeyDeadline(_ operation: Command.Operation, of attempt: Int, on node: Int) {
         let ttl: Nanoseconds
         switch operation {
         case .verb(.acquire(let time, _)), .verb(.extend(let time)), .verb(.repair(let time)): ttl = .milliseconds(time)
         case .verb(.raise), .verb(.release), .requestHandOver, .write, .ask, .replaceRecord: return
         }
         let (client, index) = (attempts[attempt].client, attempt * options.nodes + node)
-        promises[index] = max(promises[index], clientTime(client) + (ttl - clients[client].rules.drift(of: ttl)))
+        keyDeadlines[index] = max(
+            keyDeadlines[index], clientTime(client) + (ttl - clients[client].rules.drift(of: ttl)))
         attempts[attempt].forgottenOn.remove(node)
     }
 
@@ -72,7 +74,7 @@ extension Checker {
         let attempt = attempts[Int(number)]
         let time = instant(moment, client: attempt.client)
         return attempt.setOn.union(attempt.forgottenOn).subtracting(attempt.releasedOn).filter {
-            time < promises[Int(number) * options.nodes + $0]
+            time < keyDeadlines[Int(number) * options.nodes + $0]
                 && !nodes[$0].has(number, resource: attempt.resource, at: moment)
         }
     }

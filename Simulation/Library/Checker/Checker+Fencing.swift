@@ -100,22 +100,22 @@ extension Checker {
             }
             guard earlier.token >= token else { continue }
             let oracle = isOrdered ? Oracle.fencingOrder : .fencingOvertaken
-            let isNumberLost = isExcusable(grant, after: earlier)
+            let isCounterLost = isExcusable(grant, after: earlier)
             violate(
                 oracle,
                 violatedAssumption: violatedAssumption(
-                    for: oracle, between: earlier.hold, index, isNumberLost: isNumberLost),
+                    for: oracle, between: earlier.hold, index, isCounterLost: isCounterLost),
                 message: lossStory(of: earlier, on: resource)
                     + "\(name(ofHold: index)) asked at \(seconds(began)) and was granted the token \(token); "
                     + "\(name(ofHold: earlier.hold)) had been granted \(earlier.token) at "
                     + seconds(earlier.grantedAt))
         }
         findings.fencedGrants += 1
-        if violatedAssumption(for: .fencingOrder, isNumberLost: highestLost >= least) == nil {
+        if violatedAssumption(for: .fencingOrder, isCounterLost: highestLost >= least) == nil {
             findings.unexplainedFencedGrants += 1
         }
         if fencing.add(grant, on: resource) {
-            checkLostNumbers()
+            checkLostCounters()
         }
     }
 

@@ -44,18 +44,18 @@ struct ObservedLease: Sendable {
 struct Holders: Sendable {
     var all: [ObservedLease] = []
     /// The open leases of each resource.
-    var believers: [[Int]]
+    var openLeases: [[Int]]
     /// The latest lease of each resource; -1 for none.
     var latest: [Int]
     /// The pairs of leases that overlap now.
     var overlaps: [(holds: [Int], since: Int64)] = []
 
     init(resources: Int) {
-        believers = Array(repeating: [], count: resources)
+        openLeases = Array(repeating: [], count: resources)
         latest = Array(repeating: -1, count: resources)
     }
 
-    func open() -> [Int] { believers.flatMap { $0 } }
+    func open() -> [Int] { openLeases.flatMap { $0 } }
 }
 
 extension Checker {
@@ -97,7 +97,7 @@ extension Checker {
         for name in options.uses.indices where holders.all[index].names & 1 << UInt32(name) != 0 {
             checkFencing(index, on: name)
         }
-        holders.believers[resource].append(index)
+        holders.openLeases[resource].append(index)
         recordDemandChange(resource)
         trace(.hold, ofHold: index)
         measure(index, at: now)
@@ -123,7 +123,7 @@ extension Checker {
         }
         holders.all[index].isOpen = true
         holders.all[index].hasLapsed = false
-        holders.believers[hold.resource].append(index)
+        holders.openLeases[hold.resource].append(index)
         checkOverlap(index, since: evidence == .everything ? now : before.end)
         checks.add(.beliefEnd, subject: index, at: hold.end)
     }
@@ -133,7 +133,7 @@ extension Checker {
         let hold = holders.all[index]
         holders.all[index].isOpen = true
         holders.all[index].end = trueTime(of: hold.validUntil, client: hold.client)
-        holders.believers[hold.resource].append(index)
+        holders.openLeases[hold.resource].append(index)
         checkOverlap(index, since: now)
         recordDemandChange(hold.resource)
         trace(.hold, ofHold: index)
@@ -173,7 +173,7 @@ extension Checker {
         measureEnd(ofHold: index, at: moment)
         holders.all[index].isOpen = false
         let resource = holders.all[index].resource
-        holders.believers[resource].removeAll { $0 == index }
+        holders.openLeases[resource].removeAll { $0 == index }
         if judgesProgress { checkPolling(index) }
         recordDemandChange(resource)
         trace(.holdEnd, ofHold: index, text: reason)
@@ -192,7 +192,7 @@ extension Checker {
                 reportOverlap(other, index: index)
             }
         }
-        for other in holders.believers[hold.resource] where other != index && holders.all[other].end > now {
+        for other in holders.openLeases[hold.resource] where other != index && holders.all[other].end > now {
             reportOverlap(other, index: index)
             measure(other, at: now)
         }
@@ -258,8 +258,8 @@ extension Checker {
     /// Measures all open leases. Must be called before a node changes by anything but a command of the library, and
     /// before a clock changes.
     mutating func measureAll() {
-        for resource in holders.believers.indices {
-            for index in holders.believers[resource] { measure(index, at: min(now, holders.all[index].end - 1)) }
+        for resource in holders.openLeases.indices {
+            for index in holders.openLeases[resource] { measure(index, at: min(now, holders.all[index].end - 1)) }
         }
     }
 
@@ -270,8 +270,8 @@ extension Checker {
         let isInQuarantine =
             nodes[node].forgotAt <= now && now < nodes[node].forgotAt + options.recoveryLength
             && options.toleratesAmnesia
-        for resource in holders.believers.indices {
-            for index in holders.believers[resource] {
+        for resource in holders.openLeases.indices {
+            for index in holders.openLeases[resource] {
                 let hold = holders.all[index]
                 guard hold.attempt >= 0, hold.grantedAt <= since, now < hold.end else { continue }
                 let view = clients[hold.client].view

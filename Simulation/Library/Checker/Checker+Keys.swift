@@ -22,7 +22,7 @@ extension Checker {
                 violate(
                     .ownership, message: "\(name(attempt)) raised the expiry of \(name(owner))'s key on \(node: node)")
             }
-        case .numbered(let owner):
+        case .counterRaised(let owner):
             if owner != attempt {
                 violate(
                     .ownership,
@@ -129,7 +129,7 @@ extension Checker {
         return nodes[node].isUp && nodes[node].pauses == 0 && link.connection != 0 && link.underWay == 0
     }
 
-    private func isReleaseDelivered(_ key: NodeScene.Key, attempt: AttemptScene, node: Int) -> Bool {
+    private func isReleaseDelivered(_ key: ObservedNode.Key, attempt: ObservedAttempt, node: Int) -> Bool {
         let link = links[linkIndex(attempt.client, node: node)]
         guard isSettled(attempt.client, node: node), clients[attempt.client].pauses == 0,
             nodes[node].erredAt < attempt.start, link.readyAt < now - grace

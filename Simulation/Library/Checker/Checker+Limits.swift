@@ -119,7 +119,7 @@ extension Checker {
     }
 
     /// Records that a quorum has extended the lease in doubt, so it was held all the time.
-    mutating func endDoubt(_ caller: Int, validUntil: Instant) {
+    mutating func endCheck(_ caller: Int, validUntil: Instant) {
         let hold = callers[caller].hold
         guard hold >= 0, holders.all[hold].isInDoubt else { return }
         holders.all[hold].isInDoubt = false

@@ -75,7 +75,7 @@ extension Checker {
     func mayBeInQuarantine(_ node: Int, for client: Int) -> Bool {
         now
             < max(
-                nodes[node].doubtfulUntil, clients[client].doubtsNodesUntil,
+                nodes[node].untrustedUntil, clients[client].distrustsNodesUntil,
                 links[linkIndex(client, node: node)].mayWaitUntil
             )
     }

@@ -35,7 +35,7 @@ extension Checker {
     /// How long a request may take to get its entries: a first attempt, the clocks, and a script that has to be sent again.
     private var arrivalBound: Int64 { 16 * options.roundTrip + SimulationOptions.milliseconds(10) }
 
-    private func excludes(_ one: CallerScene, _ other: CallerScene) -> Bool {
+    private func excludes(_ one: ObservedCaller, _ other: ObservedCaller) -> Bool {
         guard one.resource == other.resource, one.request.mode != .shared || other.request.mode != .shared else {
             return false
         }
@@ -43,18 +43,18 @@ extension Checker {
     }
 
     /// Whether the validity of the request may be over before a quorum has answered. Then it leaves the queues.
-    private func isHopeless(_ caller: CallerScene) -> Bool {
+    private func isHopeless(_ caller: ObservedCaller) -> Bool {
         caller.request.maximumHold.map { $0.count <= 2 * options.roundTrip } ?? false
     }
 
     /// By how much the order of a waiting caller may be off: it is read over the network, and clocks drift.
-    private func orderMargin(of caller: CallerScene) -> Int64 {
+    private func orderMargin(of caller: ObservedCaller) -> Int64 {
         options.roundTrip + (now - caller.askedAt + SimulationOptions.milliseconds(4_000)) / 50 + errorAtStart(caller)
     }
 
     /// Until a process has read the clocks of all nodes, its order rests on some of them, and these may differ. That is so when it
     /// has just started. A process that does not watch the clocks reads them only when it begins to wait.
-    private func errorAtStart(_ caller: CallerScene) -> Int64 {
+    private func errorAtStart(_ caller: ObservedCaller) -> Int64 {
         let age = caller.askedOnClock - clients[caller.client].beganOnClock
         return age.count < 4 * options.roundTrip || !options.watchesClocks ? 2 * Cluster.clockOffset : 0
     }

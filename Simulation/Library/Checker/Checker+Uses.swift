@@ -42,7 +42,7 @@ extension Checker {
             countCheck(.allOrNone)
             violate(.allOrNone, message: "\(node: node) set some of the names that \(name(attempt)) wants, and not all")
         case .set: if options.use(of: resource) == .several { countCheck(.allOrNone) }
-        case .none, .created, .raised, .numbered, .deleted, .missing: break
+        case .none, .created, .raised, .counterRaised, .deleted, .missing: break
         }
     }
 
@@ -72,7 +72,7 @@ extension Checker {
 
     /// Whether one more client can hold the resource.
     func hasCapacity(_ resource: Int) -> Bool {
-        let count = holders.believers[resource].count
+        let count = holders.openLeases[resource].count
         return options.use(of: resource) == .permits ? count < options.permits : count == 0
     }
 
@@ -80,7 +80,7 @@ extension Checker {
     mutating func countPermits(_ index: Int) {
         countCheck(.permits)
         let resource = holders.all[index].resource
-        let others = holders.believers[resource].filter { $0 != index && holders.all[$0].end > now }
+        let others = holders.openLeases[resource].filter { $0 != index && holders.all[$0].end > now }
         guard holders.all[index].end > now, others.count >= options.permits else { return }
         violate(
             .permits,

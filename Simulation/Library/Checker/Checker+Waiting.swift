@@ -56,7 +56,7 @@ extension Checker {
         // Faults can hide a jump of a clock until now. A client quarantines the node from when it first reads the clock.
         let longest = clients.reduce(options.ttl) { max($0, $1.rules.recovery.count) }
         for node in nodes.indices where nodes[node].jumpedAt > -Clock.never {
-            nodes[node].doubtfulUntil = max(nodes[node].doubtfulUntil, now + options.reconnectBound + longest)
+            nodes[node].untrustedUntil = max(nodes[node].untrustedUntil, now + options.reconnectBound + longest)
         }
         for resource in waits.indices {
             waits[resource] = Starvation()
@@ -120,10 +120,10 @@ extension Checker {
         if last >= 0, attempts[last].hold < 0 { endAttempt(last) }
         latestAttempt[index] = number
         attempts.append(
-            AttemptScene(
+            ObservedAttempt(
                 client: client, resource: resource, life: clients[client].life, start: now, began: clientTime(client),
                 ttl: ttl, keysUntil: clientTime(client) + Nanoseconds(ttl)))
-        promises += repeatElement(clientTime(client), count: options.nodes)
+        keyDeadlines += repeatElement(clientTime(client), count: options.nodes)
         forgottenAt += repeatElement(0, count: options.nodes)
         if isTracing {
             trace.append(
@@ -138,7 +138,7 @@ extension Checker {
             checkAttempts(client, count: callers[client].attempts)
         }
         waits[resource].triedAt = now
-        for hold in holders.believers[resource] { holders.all[hold].attemptsOfOthers += 1 }
+        for hold in holders.openLeases[resource] { holders.all[hold].attemptsOfOthers += 1 }
         tallyWait(resource)
     }
 

@@ -31,13 +31,13 @@ package struct Checker: Sendable {
     package internal(set) var now: Int64 = 0
 
     // MARK: State from the history
-    var nodes: [NodeScene]
-    var clients: [ClientScene]
-    var links: [LinkScene]
-    var callers: [CallerScene]
-    var attempts: [AttemptScene] = []
+    var nodes: [ObservedNode]
+    var clients: [ObservedClient]
+    var links: [ObservedLink]
+    var callers: [ObservedCaller]
+    var attempts: [ObservedAttempt] = []
     /// For each attempt and node: until when the node must keep the key, on the client's clock.
-    var promises: [Instant] = []
+    var keyDeadlines: [Instant] = []
     /// For each attempt and node in its `forgottenOn`: when the node lost its data.
     var forgottenAt: [Int64] = []
     /// The latest attempt of each client on each resource; -1 for none.
@@ -76,14 +76,15 @@ package struct Checker: Sendable {
         self.evidence = evidence
         isTracing = tracing
         let resources = schedule.options.resources
-        nodes = (0..<options.nodes).map { _ in NodeScene(resources: resources) }
+        nodes = (0..<options.nodes).map { _ in ObservedNode(resources: resources) }
         clients = (0..<options.clients).map { index in
-            ClientScene(
+            ObservedClient(
                 lists: schedule.options.lists(of: index, at: 0),
                 rules: ClientRules(schedule.options, client: index))
         }
-        links = Array(repeating: LinkScene(), count: options.clients * options.nodes)
-        callers = (0..<options.workers).map { [workers = options.workersPerClient] in CallerScene(client: $0 / workers)
+        links = Array(repeating: ObservedLink(), count: options.clients * options.nodes)
+        callers = (0..<options.workers).map { [workers = options.workersPerClient] in
+            ObservedCaller(client: $0 / workers)
         }
         latestAttempt = Array(repeating: -1, count: options.clients * resources)
         holders = Holders(resources: resources)

@@ -30,7 +30,7 @@ package enum Mark: Int, Hashable, Sendable, CaseIterable {
     case writeRefusedByCheck
     case fencingTokenRaised
     case writeFenced
-    case releaseHeard
+    case releaseReceived
     case handedOver
     case subscriptionLost
     case quarantined
@@ -71,7 +71,7 @@ package enum Mark: Int, Hashable, Sendable, CaseIterable {
         case .clientCrashedHolding: "a client crashed while holding"
         case .clientPausedHolding: "a client paused while holding"
         case .nodeRestartedWithKeys: "a node restarted with its keys"
-        case .releaseHeard: "a release received on a channel"
+        case .releaseReceived: "a release received on a channel"
         case .handedOver: "a lock handed over inside a process"
         case .subscriptionLost: "a subscription connection reset"
         case .quarantined: "a node quarantined from voting"

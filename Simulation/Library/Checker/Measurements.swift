@@ -87,7 +87,7 @@ extension Checker {
     }
 
     private func hasRunningHolder(_ resource: Int) -> Bool {
-        holders.believers[resource].contains { clients[holders.all[$0].client].pauses == 0 }
+        holders.openLeases[resource].contains { clients[holders.all[$0].client].pauses == 0 }
     }
 
     /// Requests that come at a rate count from their arrival, even if no client gets to ask for their lock.

@@ -256,7 +256,7 @@ extension Clients {
             if let worker = worker(of: lock, client: client) {
                 tell(worker, "at risk: \(risk.risk.words)" + Format.pause(risk.pause), timeline: &timeline)
             }
-        case .doubted(let lock, let validUntil):
+        case .validityReduced(let lock, let validUntil):
             guard let worker = worker(of: lock, client: client) else { return }
             doubt(worker, until: validUntil, timeline: &timeline)
             let end = Format.seconds(time(of: validUntil, client: client))
@@ -425,7 +425,7 @@ extension Clients {
     private mutating func doubt(_ worker: Int, until validUntil: Instant, timeline: inout Timeline) {
         guard workers[worker].phase == .held, !workers[worker].isLost else { return }
         timeline.mark(.inDoubt)
-        timeline.record(.doubted(caller: worker, validUntil: validUntil))
+        timeline.record(.validityReduced(caller: worker, validUntil: validUntil))
         if validUntil <= clientTime(workers[worker].client, at: timeline.now) {
             workers[worker].isInDoubt = true
         } else {

@@ -55,7 +55,7 @@ extension CallerAnswer {
         case .notExtended: "not extended"
         case .atRisk: "at risk"
         case .recovered: "recovered"
-        case .doubted: "shortened"
+        case .validityReduced: "shortened"
         case .lost: "lost"
         case .foundGone: "found gone"
         case .minimumHoldNotKept: "minimum hold not kept"

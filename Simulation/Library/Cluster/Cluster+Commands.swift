@@ -72,7 +72,7 @@ extension Cluster {
             guard let delay = noticeDelay(message, on: node) else { continue }
             for subscriber in subscribers(to: resource, on: node, network: &network)
             where !network.connections[subscriber].isClosedByClient {
-                timeline.mark(.releaseHeard)
+                timeline.mark(.releaseReceived)
                 network.send(
                     .push(.message(message, key: SimulatedNode.key(of: resource))), over: subscriber, after: delay,
                     timeline: &timeline)
@@ -126,7 +126,7 @@ extension Cluster {
             }
         case .set(let over): return command.isExtension ? .created : .set(over: over?.attempt)
         case .raised(let entry): return .raised(of: entry.attempt)
-        case .numbered(let owner): return .numbered(owner: owner?.attempt)
+        case .counterRaised(let owner): return .counterRaised(owner: owner?.attempt)
         case .deleted(let entry): return .deleted(of: entry.attempt)
         case .left: return .left
         // The checker does not look at keys that have several holders.

@@ -65,7 +65,7 @@ extension SimulatedNode {
     mutating func evict(_ victim: Victim, at time: Int64) {
         switch victim {
         case .key(let resource): change(at: time) { $0.forget(resource) }
-        case .number(let resource): change(at: time) { $0.forgetNumber(resource) }
+        case .number(let resource): change(at: time) { $0.forgetCounter(resource) }
         case .lowWaterMark: change(at: time) { $0.forgetLowWaterMark() }
         }
     }

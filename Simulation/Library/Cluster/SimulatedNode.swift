@@ -185,7 +185,7 @@ extension SimulatedNode {
 
     /// Lowers a bad number for good. A real operator would come again if a restart brought it back; this one comes once.
     mutating func correctNumber(_ resource: Int, to number: Int64, at time: Int64) {
-        change(at: time) { $0.setNumber(resource, to: number) }
+        change(at: time) { $0.setCounter(resource, to: number) }
         for index in journal.indices where journal[index].change.resource == resource {
             journal[index].change.number = min(journal[index].change.number, number)
         }

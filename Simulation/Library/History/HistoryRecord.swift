@@ -40,7 +40,7 @@ package struct HistoryRecord: Sendable {
         case lost(caller: Int, byMaximumHold: Bool, validUntil: Instant)
         /// Time may have passed that the client's clock did not count. Until an extension, the lease is valid until
         /// then.
-        case doubted(caller: Int, validUntil: Instant)
+        case validityReduced(caller: Int, validUntil: Instant)
         /// The caller releases the lease, and no longer believes in it.
         case releasing(caller: Int)
         case released(caller: Int)
@@ -208,7 +208,7 @@ package struct HistoryRecord: Sendable {
         /// An extension created the key.
         case created
         case raised(of: Int32)
-        case numbered(owner: Int32?)
+        case counterRaised(owner: Int32?)
         case deleted(of: Int32)
         /// A release left the lock in the key.
         case left

@@ -187,7 +187,7 @@ extension Fault.Kind {
         case partsPerBillion
         case perMille
         case resource
-        case fencingNumber
+        case fencingCounter
     }
 
     package var unit: Unit? {
@@ -198,7 +198,7 @@ extension Fault.Kind {
         case .nodeClockRate, .clientClockRate: .partsPerBillion
         case .linkLoss, .nodeMemory: .perMille
         case .nodeEvict, .clientBreak: .resource
-        case .nodeBadNumber: .fencingNumber
+        case .nodeBadNumber: .fencingCounter
         default: nil
         }
     }

@@ -65,7 +65,7 @@ extension Fault {
             "rate_ppb": unit == .partsPerBillion ? .number(amount) : nil,
             "per_mille": unit == .perMille ? .number(amount) : nil,
             "resource": unit == .resource ? .number(amount) : nil,
-            "fencing_number": unit == .fencingNumber ? .number(amount) : nil,
+            "fencing_number": unit == .fencingCounter ? .number(amount) : nil,
             "text": kind.hasText ? .string(text) : nil,
             "direction": kind == .partition ? .string(direction.rawValue) : nil,
         ])
@@ -87,7 +87,7 @@ extension Fault {
         case .partsPerBillion: amount = try record.number("rate_ppb", in: -999_999_999...9_000_000_000)
         case .perMille: amount = try record.number("per_mille", in: 0...1_000)
         case .resource: amount = try record.number("resource", in: 0...Int64(options.resources - 1))
-        case .fencingNumber: amount = try record.number("fencing_number", in: 1...Int64.max)
+        case .fencingCounter: amount = try record.number("fencing_number", in: 1...Int64.max)
         case nil: break
         }
         if kind.hasText { text = try record.string("text") }

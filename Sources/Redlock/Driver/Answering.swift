@@ -1,6 +1,6 @@
 internal import RedlockPlatform
 
-/// One answer, usually from a loop iteration of the coordinator's loop, and the task that waits for it.
+/// One answer, usually from the event loop, and the task that waits for it.
 ///
 /// The answer is stored under a mutex, and not passed through the continuation. On Linux, the thread sanitizer does
 /// not see that events before a resume happen before the task continues.

@@ -16,10 +16,10 @@ struct Caller {
     var lease: LeaseState? { if case .lease(let lease) = recipient { lease } else { nil } }
 }
 
-/// The clients of all locks, by the locks' indices.
+/// The callers of all locks, by the locks' indices.
 struct Callers {
     private struct Entry {
-        /// That of the client's lock.
+        /// The generation of the caller's lock.
         var generation: UInt32 = 0
         var recipient: Caller?
     }
@@ -31,7 +31,7 @@ struct Callers {
         index(of: lock).flatMap { entries[$0].recipient }
     }
 
-    /// The lease of a lock, without a copy of its client.
+    /// The lease of a lock, without a copy of its caller.
     func lease(of lock: LockID) -> LeaseState? {
         index(of: lock).flatMap { entries[$0].recipient?.lease }
     }

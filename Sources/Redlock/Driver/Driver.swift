@@ -3,7 +3,7 @@ internal import RedlockCore
 internal import RedlockIO
 internal import RedlockPlatform
 
-/// The production shell: it passes inputs to the engine and carries out the engine's directives.
+/// Runs the engine on real sockets and clocks: it passes inputs to the engine and carries out the engine's directives.
 ///
 /// It holds no decision of the lock. Other threads only post messages. Everything else runs on the thread of the event loop, which is why the
 /// class may be `Sendable`. When that thread has ended, the posting threads take turns instead.
@@ -115,7 +115,7 @@ final class Driver: @unchecked Sendable {
     /// - Parameter connectingOnDemand: Whether to dial only when a message needs the nodes.
     func start(connectingOnDemand: Bool = false) throws(EventLoop.SystemError) {
         try loop.start(
-            onTimer: { self.timerFired(heardUntil: Instant(nanoseconds: self.loop.servedAt)) },
+            onTimer: { self.timerFired(receivedUntil: Instant(nanoseconds: self.loop.servedAt)) },
             onIteration: { self.iterate() })
         observers.attach(self)
         loop.perform {
@@ -242,11 +242,11 @@ extension Driver {
         return nil
     }
 
-    private func timerFired(heardUntil: Instant) {
-        timerTime = heardUntil
+    private func timerFired(receivedUntil: Instant) {
+        timerTime = receivedUntil
         pauses.finish(dueAt: clock.now())
         links.handleTimer()
-        handle(.timer(heardUntil: heardUntil))
+        handle(.timer(receivedUntil: receivedUntil))
     }
 
     private func handle(_ input: Input) {
@@ -344,7 +344,7 @@ extension Driver {
         { [self] event in
             switch event {
             case .connected(let handshake): handle(.connected(node: node, id, handshake))
-            case .complained(let text): handle(.complained(node: node, id, text))
+            case .handshakeError(let text): handle(.handshakeError(node: node, id, text))
             case .answers(let answers): handle(.answers(node: node, id, answers))
             case .pushes(let pushes):
                 for push in pushes { core.add(.pushed(node: node, id, push)) }
@@ -384,7 +384,7 @@ extension Driver {
                     votes: votes(refusal.votes, after: refusal.pause))
                 call.caller.answer(.failure(error))
             }
-        case .doubted(let lock, let validUntil):
+        case .validityReduced(let lock, let validUntil):
             callers.lease(of: lock)?.recordClockGain(until: validUntil, at: clock.now())
         case .atRisk(let lock, _):
             callers.lease(of: lock)?.setAtRisk(true)

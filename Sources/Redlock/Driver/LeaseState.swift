@@ -1,7 +1,7 @@
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// The state of a lease that the lease and the coordinator share. The coordinator keeps it while the lock exists,
+/// The state of a lease that the lease and the driver share. The coordinator keeps it while the lock exists,
 /// even after the last reference to the lease is gone. Copies share one state.
 struct LeaseState: Sendable {
     struct Values {
@@ -10,7 +10,7 @@ struct LeaseState: Sendable {
         fileprivate let ownerID: OwnerID
         var isAtRisk = false
         /// The lease may be over, and is being checked. It is not valid until it is extended.
-        var isDoubted = false
+        var needsCheck = false
         var isReleased = false
         var releaseBegun = false
         var hasMinimumHold = false
@@ -44,10 +44,10 @@ struct LeaseState: Sendable {
             }
         }
 
-        fileprivate mutating func endDoubt() -> [Suspension] {
-            isDoubted = false
-            defer { storedWatchers?.doubting = [] }
-            return storedWatchers?.doubting ?? []
+        fileprivate mutating func endCheck() -> [Suspension] {
+            needsCheck = false
+            defer { storedWatchers?.awaitingCheck = [] }
+            return storedWatchers?.awaitingCheck ?? []
         }
 
         fileprivate mutating func takeLossHandlers() -> [LossHandler] {
@@ -68,8 +68,8 @@ struct LeaseState: Sendable {
     fileprivate final class Watchers {
         var loss: RedlockError?
         var releasing: [Suspension] = []
-        /// Callers that are resumed when the lease is no longer in doubt.
-        var doubting: [Suspension] = []
+        /// Callers that are resumed when the check of the lease has ended.
+        var awaitingCheck: [Suspension] = []
         /// By their numbers, because very many may be removed one by one.
         var lossHandlers: [UInt64: LossHandler] = [:]
         var lossHandlerCount: UInt64 = 0
@@ -98,7 +98,7 @@ struct LeaseState: Sendable {
 
 extension LeaseState {
     /// Calls a handler once: with the loss, or with nil at the release. If either has already happened, it is called
-    /// at once. It may run in a turn, so it must run no code of the user: see ``Lease/cancelAtLoss(_:)``.
+    /// at once. It may run on the event loop, so it must run no code of the user: see ``Lease/cancelAtLoss(_:)``.
     @discardableResult
     func onLoss(_ handler: @escaping LossHandler) -> UInt64 {
         let (id, outcome): (UInt64, RedlockError??) = withLock { state in
@@ -125,12 +125,12 @@ extension LeaseState {
 }
 
 extension LeaseState {
-    /// Resumes the caller when the lease is no longer in doubt. Returns false, and does not resume the caller, if it
-    /// is not in doubt now.
+    /// Resumes the caller when the check of the lease has ended. Returns false, and does not resume the caller, if it
+    /// needs no check.
     func awaitCheck(_ caller: Suspension) -> Bool {
         withLock { state in
-            if state.isDoubted { state.watchers().doubting.append(caller) }
-            return state.isDoubted
+            if state.needsCheck { state.watchers().awaitingCheck.append(caller) }
+            return state.needsCheck
         }
     }
 }
@@ -139,7 +139,7 @@ extension LeaseState {
 
 extension LeaseState {
     enum Release {
-        /// The release must be posted to the coordinator.
+        /// The release must be posted to the driver.
         case begun
         case underWay
         case over
@@ -163,20 +163,20 @@ extension LeaseState {
     }
 }
 
-// MARK: - From the coordinator
+// MARK: - From the driver
 
 extension LeaseState {
     func recordRenewal(until validUntil: Instant) {
         let callers = withLock { state in
             state.validUntil = max(state.validUntil, validUntil)
-            return state.endDoubt()
+            return state.endCheck()
         }
         for caller in callers { caller.resume() }
     }
 
     func recordClockGain(until validUntil: Instant, at now: Instant) {
         withLock { state in
-            if validUntil <= now { state.isDoubted = true } else { state.validUntil = validUntil }
+            if validUntil <= now { state.needsCheck = true } else { state.validUntil = validUntil }
         }
     }
 
@@ -193,7 +193,7 @@ extension LeaseState {
     func recordLoss(_ loss: RedlockError) {
         let (handlers, callers) = withLock { state in
             state.watchers().loss = loss
-            return (state.takeLossHandlers(), state.endDoubt())
+            return (state.takeLossHandlers(), state.endCheck())
         }
         for caller in callers { caller.resume() }
         for handler in handlers { handler(loss) }
@@ -205,7 +205,7 @@ extension LeaseState {
             state.isReleased = true
             state.releaseBegun = true
             let (first, others) = state.takeReleasing()
-            return (first, others + state.endDoubt(), state.takeLossHandlers())
+            return (first, others + state.endCheck(), state.takeLossHandlers())
         }
         for caller in others { caller.resume() }
         for handler in handlers { handler(nil) }

@@ -19,7 +19,7 @@ struct Granted: Sendable {
     }
 }
 
-/// One call of `acquire`: it goes from the caller's task to a loop iteration of the coordinator's loop and back. Copies share one state.
+/// One call of `acquire`: it goes from the caller's task to the event loop and back. Copies share one state.
 ///
 /// It is small, because very many may wait. State that only the engine needs is not kept here.
 struct LockRequest: Sendable {
@@ -64,12 +64,12 @@ extension LockRequest {
     }
 }
 
-// MARK: - From the coordinator
+// MARK: - From the driver
 
 extension LockRequest {
     enum Beginning {
         case begun(LockID)
-        /// The task was cancelled before the coordinator knew the request.
+        /// The task was cancelled before the driver knew the request.
         case cancelled
         /// All lock IDs are in use.
         case tooMany

@@ -1,6 +1,6 @@
 internal import RedlockPlatform
 
-/// Runs jobs that may block, so that they do not block the coordinator.
+/// Runs jobs that may block, so that they do not block the event loop.
 ///
 /// Below the limit, one thread is outside of a job while a job waits. So there is a thread for each job that blocks, and
 /// quick jobs share a few. A thread ends when no job waits. The pool of tasks would not do: it has as many threads as

@@ -139,9 +139,9 @@ package struct ServerReport: Sendable {
     /// The remaining time of the quarantine.
     package var quarantineLeft = Nanoseconds.zero
     /// The fencing tokens of the named resources, in their order.
-    package var numbers: [StoredNumber] = []
+    package var numbers: [StoredCounter] = []
     /// The low-water mark, which replaces missing numbers; nil if no resource was named.
-    package var lowWaterMark: StoredNumber?
+    package var lowWaterMark: StoredCounter?
     /// The keys of the named resources, in their order; nil for a key that the node does not show.
     package var locks: [KeyReport?] = []
     /// Nil for a connection without TLS.

@@ -23,7 +23,7 @@ extension ServerReport {
         permissions = answers.permissions.map { PermissionVerdict($0) }
         refusal = Self.refusal(answers)
         access = Self.access(answers)
-        readNumbers(answers.numbers)
+        readCounters(answers.numbers)
         let count = Question.key.replies
         locks = stride(from: 0, through: answers.locks.count - count, by: count).map { index in
             let answer = Answer(Array(answers.locks[index..<index + count]), to: .key)
@@ -48,10 +48,10 @@ extension ServerReport {
     /// A hundred years.
     private static let longestUptimeSeconds: Int64 = 3_153_600_000
 
-    private mutating func readNumbers(_ replies: [Reply]) {
+    private mutating func readCounters(_ replies: [Reply]) {
         guard let last = replies.last else { return }
-        numbers = replies.dropLast().map { StoredNumber($0) }
-        lowWaterMark = StoredNumber(last)
+        numbers = replies.dropLast().map { StoredCounter($0) }
+        lowWaterMark = StoredCounter(last)
     }
 
     private mutating func shakeHands(_ answers: NodeAnswers, parameters: Parameters) {

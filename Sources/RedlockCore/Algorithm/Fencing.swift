@@ -40,7 +40,7 @@ struct Fencing: Sendable {
             nodesWithKey.insert(node)
             highestCounter = max(highestCounter, counter)
             if Limits.isNearClocksEnd(counter) { countConfirmedCounters(in: &tally, policy: policy) }
-        case .heldByAnother, .missing, .failed(.quarantined), .failed(.implausibleNumber):
+        case .heldByAnother, .missing, .failed(.quarantined), .failed(.implausibleCounter):
             // The last two may have our key, but what they say does not count.
             nodesWithKey.remove(node)
         case .pending, .notAsked, .failed:
@@ -95,7 +95,7 @@ extension Fencing {
     /// Counts the votes whose counters were reported before other nodes confirmed them.
     private mutating func countConfirmedCounters(in tally: inout Tally, policy: Policy) {
         for (node, counter) in hugeCounters {
-            guard tally[node] == .failed(.implausibleNumber(counter)), isPlausible(counter, policy: policy) else {
+            guard tally[node] == .failed(.implausibleCounter(counter)), isPlausible(counter, policy: policy) else {
                 continue
             }
             nodesWithKey.insert(node)

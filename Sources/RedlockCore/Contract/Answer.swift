@@ -114,7 +114,7 @@ extension Answer {
         switch self {
         case .granted, .released: .granted
         case .tooLow(let highest):
-            highest < Limits.highestFencingToken ? .fencingTokenTooLow(highest) : .failed(.implausibleNumber(highest))
+            highest < Limits.highestFencingToken ? .fencingTokenTooLow(highest) : .failed(.implausibleCounter(highest))
         case .refused(.otherPermits(let count), _, _, _): .failed(.errorReply("the resource has \(count) permits"))
         case .refused: .heldByAnother
         case .missing: .missing

@@ -7,12 +7,12 @@ package enum Push: Hashable, Sendable {
     case refused(String)
 }
 
-/// The channels on which clients hear about a name, one for each key. A message only makes something happen earlier.
+/// The channels on which clients are notified about a name, one for each key. A message only makes something happen earlier.
 package enum Channel {
     package static let prefix = "redlock:"
 
     package enum Message: Hashable, Sendable {
-        /// The head of this node's ``WaitQueue`` can have the lock now. Other processes need not hear it.
+        /// The head of this node's ``WaitQueue`` can have the lock now. Other processes need not receive it.
         case turn(WaitQueue.Order)
         /// All waiters are to ask again: a node without a queue has deleted the key, or the work is done.
         case free

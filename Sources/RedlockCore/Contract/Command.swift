@@ -75,7 +75,7 @@ package struct Command: Hashable, Sendable {
 // MARK: - Keys
 
 extension Command {
-    /// The key under which a node keeps a resource's number: `{r}:fencing` for the resource `r`.
+    /// The key under which a node keeps a resource's fencing counter: `{r}:fencing` for the resource `r`.
     ///
     /// The braces are a hash tag. A server in cluster mode runs a script only if its keys are in one hash slot, which
     /// depends on the text between the first `{` and the next `}`. A key that contains `}` gets no braces: either it
@@ -86,7 +86,7 @@ extension Command {
         return key.contains(close) ? key + suffix : [open] + key + [close] + suffix
     }
 
-    /// The suffix of every key that holds a number.
+    /// The suffix of every key that holds a fencing counter.
     package static let counterSuffix = ":fencing"
 
     /// The key of a node's low-water mark: a number that is at least as high as every number that was deleted on the node.

@@ -5,7 +5,7 @@ package struct KeyReport: Hashable, Sendable {
     /// How long the key lasts; `forever` if it has no expiry, zero if there is no key.
     package var remaining: Nanoseconds
     /// The highest fencing token that the node accepted; nil if there is none, or if it may not be read.
-    package var fencingNumber: Int64?
+    package var fencingCounter: Int64?
     /// How many connections wait for a release on this node; nil if the node does not say it.
     package var subscribers: Int?
     /// The store's revision at which the key was last changed; nil if the store counts none.
@@ -16,12 +16,13 @@ package struct KeyReport: Hashable, Sendable {
     package var waiters: [WaitQueue.Waiter] = []
 
     package init(
-        value: StoredValue? = nil, remaining: Nanoseconds = .zero, fencingNumber: Int64? = nil, subscribers: Int? = nil,
+        value: StoredValue? = nil, remaining: Nanoseconds = .zero, fencingCounter: Int64? = nil,
+        subscribers: Int? = nil,
         revision: Int64? = nil
     ) {
         self.value = value
         self.remaining = remaining
-        self.fencingNumber = fencingNumber
+        self.fencingCounter = fencingCounter
         self.subscribers = subscribers
         self.revision = revision
     }

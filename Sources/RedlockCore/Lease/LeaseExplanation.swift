@@ -1,4 +1,4 @@
-/// The evidence that goes with bad news about a lease. No decision depends on it.
+/// The evidence that goes with a risk to a lease, or its loss. No decision depends on it.
 ///
 /// It has the votes of the round in which the lease was last in question: the attempt, or a renewal that failed. If this process has
 /// paused since a quorum last confirmed the lease, it blames the pause, and shows only votes from after it.

@@ -357,7 +357,7 @@ extension NodeSession {
     @inline(__always)
     private func isWatched(isHolding: Bool) -> Bool { isHolding || hasQueued || recentReleases.watchEnd != nil }
 
-    /// When this session next needs ``handleTimer(at:isHolding:heardUntil:)``. `isHolding`: this client holds a lease.
+    /// When this session next needs ``handleTimer(at:isHolding:receivedUntil:)``. `isHolding`: this client holds a lease.
     @inline(__always)
     func deadline(isHolding: Bool, policy: Policy) -> Instant {
         var deadline = min(dialer.deadline, inFlight.silenceDeadline(policy))
@@ -373,12 +373,12 @@ extension NodeSession {
 
     /// Returns one thing that is due. Call it until it returns nil.
     ///
-    /// - Parameter heardUntil: Answers that arrived after this instant may be unread.
-    mutating func handleTimer(at context: borrowing Context, isHolding: Bool, heardUntil: Instant = .distantFuture)
+    /// - Parameter receivedUntil: Answers that arrived after this instant may be unread.
+    mutating func handleTimer(at context: borrowing Context, isHolding: Bool, receivedUntil: Instant = .distantFuture)
         -> TimerStep?
     {
-        let heardUntil = min(heardUntil, context.now)
-        if inFlight.nextTimeout <= heardUntil {
+        let receivedUntil = min(receivedUntil, context.now)
+        if inFlight.nextTimeout <= receivedUntil {
             dialer.beginOutage(at: context)
             // A server that hangs may be replaced without a reset, so a holder begins to dial.
             trust.confirmation.dropEvidence()
@@ -386,14 +386,14 @@ extension NodeSession {
         }
         if queueDeadline <= context.now { return .timedOut(queued.removeFirst()) }
         if trust.endQuarantineIfOver(at: context.now) { return .quarantineOver }
-        if trust.confirmation.timeout(context.policy) <= heardUntil { return .confirmationTimedOut }
+        if trust.confirmation.timeout(context.policy) <= receivedUntil { return .confirmationTimedOut }
         if let end = recentReleases.watchEnd, end <= context.now { recentReleases.watchEnd = nil }
         let isWatched = isWatched(isHolding: isHolding)
         if isWatched, confirmationDeadline(context.policy) <= context.now { return .beginConfirmation }
         if let alias = trust.alias, alias.until <= context.now { return .resolveAlias }
         if isHolding, let command = sampleIfDue(at: context) { return .send(command) }
         if isWatched, let command = probeIfDue(at: context) { return .send(command) }
-        if inFlight.silenceDeadline(context.policy) <= heardUntil {
+        if inFlight.silenceDeadline(context.policy) <= receivedUntil {
             return .disconnect(reason: "it stopped answering", .unreachable)
         }
         guard dialer.deadline <= context.now else { return nil }

@@ -1,10 +1,10 @@
 /// The part of the engine that knows the nodes: their connections, their unanswered commands, and whose votes count.
 ///
-/// In: events of links, and commands to send. Out: votes and ``News``. It knows no request and no waiter, and is handed no
+/// In: events of links, and commands to send. Out: votes and ``Event``. It knows no request and no waiter, and is handed no
 /// other part. Its state is private to this file.
 struct Nodes: Sendable {
     /// What the other parts must learn about a node.
-    enum News: Sendable {
+    enum Event: Sendable {
         /// A command gets no answer.
         case failed(Purpose, Vote.Failure)
         /// Its clock jumped or it lost a key, so grants that were counted already may end too early.
@@ -16,14 +16,14 @@ struct Nodes: Sendable {
         /// It takes subscriptions from now on.
         case listening
         /// All subscriptions on it have ended.
-        case deaf
+        case subscriptionsLost
         case subscription(ContentionID?, isConfirmed: Bool)
         case received(Channel.Message, ResourceKey)
     }
 
-    /// Work that waits until the news before it has been followed up.
+    /// Work that waits until the events before it have been handled.
     private enum Pending: Sendable {
-        case event(News)
+        case event(Event)
         case unanswered(PendingCommand, Vote.Failure)
         case listen
     }
@@ -55,14 +55,14 @@ struct Nodes: Sendable {
         acquireDenials = Denials(nodes: count)
     }
 
-    var hasNews: Bool { !pending.isEmpty }
+    var hasEvents: Bool { !pending.isEmpty }
 
-    /// Returns the next news. Call it after each event until it returns nil.
-    mutating func nextNews(_ batch: inout Batch) -> (node: Int, News)? {
+    /// Returns the next event. Call it after each input until it returns nil.
+    mutating func nextEvent(_ batch: inout Batch) -> (node: Int, Event)? {
         while let (node, work) = pending.popFirst() {
             switch work {
-            case .event(let news):
-                return (node, news)
+            case .event(let event):
+                return (node, event)
             case .unanswered(let entry, let failure):
                 batch.endPart(of: entry.broadcast, on: node)
                 return (node, .failed(entry.purpose, failure))
@@ -73,7 +73,7 @@ struct Nodes: Sendable {
         return nil
     }
 
-    private mutating func post(_ news: News, of node: Int) { pending.append((node, .event(news))) }
+    private mutating func post(_ event: Event, of node: Int) { pending.append((node, .event(event))) }
 }
 
 // MARK: - Trust
@@ -553,7 +553,7 @@ extension Nodes {
     func isListening(_ node: Int) -> Bool { subscriptions[node].isReady }
 
     /// Subscribes to the channels of a resource; false if that is not possible now. If the node has no connection for it, one
-    /// is dialled, and ``News/listening`` follows.
+    /// is dialled, and ``Event/listening`` follows.
     mutating func subscribe(to key: ResourceKey, on node: Int, for id: ContentionID, into batch: inout Batch) -> Bool {
         subscriptions.setWanted(true, at: batch.now)
         listen(node, into: &batch)
@@ -598,7 +598,7 @@ extension Nodes {
 
     private mutating func backOffListener(_ node: Int, into batch: inout Batch) {
         subscriptions[node].backOff(at: &batch.context)
-        post(.deaf, of: node)
+        post(.subscriptionsLost, of: node)
     }
 
     mutating func stopListening(_ node: Int, _ batch: inout Batch) {
@@ -606,7 +606,7 @@ extension Nodes {
             batch.directives.append(.stopListening(node: node, connection))
         }
         subscriptions[node].close(at: batch.now)
-        post(.deaf, of: node)
+        post(.subscriptionsLost, of: node)
     }
 }
 
@@ -628,14 +628,14 @@ extension Nodes {
     struct Timer {
         fileprivate let node: Int
         fileprivate let wasStalled: Bool
-        fileprivate let heardUntil: Instant
+        fileprivate let receivedUntil: Instant
         fileprivate var stepsLeft: Int
     }
 
-    func beginTimer(of node: Int, heardUntil: Instant = .distantFuture) -> Timer {
+    func beginTimer(of node: Int, receivedUntil: Instant = .distantFuture) -> Timer {
         // Each command times out once.
         Timer(
-            node: node, wasStalled: sessions[node].isStalled, heardUntil: heardUntil,
+            node: node, wasStalled: sessions[node].isStalled, receivedUntil: receivedUntil,
             stepsLeft: sessions[node].waitingCount + Limits.callsPerTimer)
     }
 
@@ -645,7 +645,8 @@ extension Nodes {
         let node = timer.node
         let wasStalled = sessions[node].isStalled
         guard timer.stepsLeft > 0,
-            let step = sessions[node].handleTimer(at: batch.context, isHolding: isHolding, heardUntil: timer.heardUntil)
+            let step = sessions[node].handleTimer(
+                at: batch.context, isHolding: isHolding, receivedUntil: timer.receivedUntil)
         else {
             if !timer.wasStalled, sessions[node].isStalled { batch.report(.stalled(node: node)) }
             return false

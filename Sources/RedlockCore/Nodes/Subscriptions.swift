@@ -1,4 +1,4 @@
-/// How releases are heard: one more connection to each node while a request waits, subscribed to the channels of the
+/// How waiters are notified of releases: one more connection to each node while a request waits, subscribed to the channels of the
 /// resources that are waited for.
 struct Subscriptions: Sendable {
     private var listeners: [Listener]

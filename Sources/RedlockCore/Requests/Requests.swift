@@ -60,7 +60,7 @@ extension Requests {
     mutating func recordClockGain(_ gain: Nanoseconds, effects: inout Effects) {
         for index in locks.used {
             guard let validUntil = locks[index].machine.recordClockGain(gain, at: effects.context) else { continue }
-            effects.answer(.doubted(locks[index].id, validUntil: validUntil))
+            effects.answer(.validityReduced(locks[index].id, validUntil: validUntil))
         }
     }
 
@@ -208,13 +208,13 @@ extension Requests {
             isCurrent
             ? locks[index].machine.recordCounter(counter, from: node, policy: policy)
             : counter <= Limits.fencingProposal
-        guard isPlausible else { return .failed(.implausibleNumber(counter)) }
+        guard isPlausible else { return .failed(.implausibleCounter(counter)) }
         counters.remember(counter, of: locks[index].request.key)
         return vote
     }
 
-    mutating func receive(_ news: Nodes.News, of node: Int, effects: inout Effects) {
-        switch news {
+    mutating func receive(_ event: Nodes.Event, of node: Int, effects: inout Effects) {
+        switch event {
         case .failed(let purpose, let failure): record(.failed(failure), from: node, for: purpose, effects: &effects)
         case .distrusted(let quarantine):
             for index in locks.used {
@@ -228,10 +228,10 @@ extension Requests {
             }
         case .availabilityChanged: updateInterruptions(effects)
         case .listening: waiting.subscribeAll(on: node, effects: &effects)
-        case .deaf: waiting.forgetSubscriptions(on: node)
+        case .subscriptionsLost: waiting.forgetSubscriptions(on: node)
         case .subscription(let id?, isConfirmed: false): waiting.forgetSubscriptions(on: node, of: id)
         case .subscription(let id, _):
-            // A notification before the subscription was not heard.
+            // A notification before the subscription was not received.
             if let head = id.flatMap(waiting.head) { notify(head, by: node, effects: &effects) }
         case .received(let message, let name):
             for head in waiting.heads(listeningTo: name) {

@@ -9,7 +9,7 @@ extension Rules {
         delay + Nanoseconds(upTo: jitter, random: random)
     }
 
-    /// How long a waiter that hears nothing waits: from `delay` to one and a half times that.
+    /// How long a waiter that gets no notification waits: from `delay` to one and a half times that.
     package static func fallbackDelay(_ delay: Nanoseconds, random: UInt64) -> Nanoseconds {
         delay + Nanoseconds(upTo: delay / 2, random: random)
     }

@@ -13,7 +13,7 @@ package struct KeySpace: Hashable, Sendable {
     package private(set) var isOnCluster = false
 
     /// Ends the names of the channels on which only this client is notified, so that a release wakes one waiter and not all.
-    /// Hexadecimal digits. Clients that share them only hear too much.
+    /// Hexadecimal digits. Clients that share them only get needless notifications.
     package var ownChannel = "0"
 
     /// The keys on a single server.

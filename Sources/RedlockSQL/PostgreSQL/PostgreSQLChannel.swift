@@ -1,6 +1,6 @@
 internal import RedlockCore
 
-/// The channel on which clients hear what becomes of a key, and the advisory locks that show who listens to it.
+/// The channel on which clients learn what becomes of a key, and the advisory locks that show who listens to it.
 ///
 /// NOTIFY makes all commits of a server wait for each other, so it is used only if somebody listens. A subscriber has a shared
 /// advisory lock on the number of the channel. Others find out by trying to get that lock. That is cheap, whereas `pg_locks` copies

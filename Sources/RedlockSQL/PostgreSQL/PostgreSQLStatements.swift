@@ -171,7 +171,7 @@ struct PostgreSQLStatements {
     }
 
     /// Null, or a few milliseconds if another transaction is changing the row. That may be the release, which was announced before
-    /// this client could hear it. So the client is to ask again soon.
+    /// this client could receive it. So the client is to ask again soon.
     ///
     /// The snapshot decides, because the row is from there: the other transaction may have ended since. `xmax` has the low 32 bits
     /// of its number, and equals `xmin` if only the row's writer locked it. Savepoints and shared row locks, which only other

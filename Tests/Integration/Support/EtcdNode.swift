@@ -58,18 +58,18 @@ extension EtcdServer: StoreServer {
 
     func deleteAll() { change([Self.range(EtcdKeys.locks, "request_delete_range")]) }
 
-    func fencingNumber(of key: String) -> Int64? {
+    func fencingCounter(of key: String) -> Int64? {
         pair(EtcdKeys.number([UInt8](key.utf8))).flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }
     }
 
     func setFencingNumber(of key: String, to number: Int64) {
-        setNumber(EtcdKeys.number([UInt8](key.utf8)), number)
+        setCounter(EtcdKeys.number([UInt8](key.utf8)), number)
     }
 
-    func setLowWaterMark(to number: Int64) { setNumber(EtcdKeys.lowWaterMark, number) }
+    func setLowWaterMark(to number: Int64) { setCounter(EtcdKeys.lowWaterMark, number) }
     func setLowWaterMark(text: String) { change([EtcdRequest.put(EtcdKeys.lowWaterMark, value: [UInt8](text.utf8))]) }
 
-    private func setNumber(_ key: [UInt8], _ number: Int64) {
+    private func setCounter(_ key: [UInt8], _ number: Int64) {
         let text = String(number)
         let digits = String(repeating: "0", count: 19 - text.count) + text
         change([EtcdRequest.put(key, value: [UInt8](digits.utf8))])

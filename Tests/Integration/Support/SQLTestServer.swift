@@ -36,7 +36,7 @@ extension SQLTestServer {
 
     func deleteAll() { _ = try? administrate("DELETE FROM redlock WHERE resource <> ''") }
 
-    func fencingNumber(of key: String) -> Int64? {
+    func fencingCounter(of key: String) -> Int64? {
         (try? administrate("SELECT number FROM redlock WHERE number > 0 AND resource = \(Self.literal(key))"))
             .flatMap { Int64($0) }
     }

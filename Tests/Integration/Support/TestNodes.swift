@@ -62,7 +62,7 @@ protocol TestNode: Sendable {
     func deleteAll()
 
     /// The fencing token of a lock; nil if there is none.
-    func fencingNumber(of key: String) -> Int64?
+    func fencingCounter(of key: String) -> Int64?
     func setFencingNumber(of key: String, to number: Int64)
     func forgetScripts()
     /// How many clients are subscribed to the channel of a key; nil if the server does not know it.
@@ -322,7 +322,7 @@ struct RedisNode: TestNode {
     func delete(_ key: String) { server.command("DEL", key) }
     func deleteAll() { server.command("FLUSHALL") }
 
-    func fencingNumber(of key: String) -> Int64? { value(of: "{\(key)}:fencing").flatMap { Int64($0) } }
+    func fencingCounter(of key: String) -> Int64? { value(of: "{\(key)}:fencing").flatMap { Int64($0) } }
     func setFencingNumber(of key: String, to number: Int64) {
         server.command("SET", "{\(key)}:fencing", String(number))
     }
@@ -376,7 +376,7 @@ private struct MemoryNode: TestNode {
     func delete(_ key: String) { node.takeAway(Resource(key)) }
     func deleteAll() { node.forget() }
 
-    func fencingNumber(of key: String) -> Int64? { node.fencingNumber(of: Resource(key)) }
+    func fencingCounter(of key: String) -> Int64? { node.fencingCounter(of: Resource(key)) }
     func setFencingNumber(of key: String, to number: Int64) { node.setFencingNumber(of: Resource(key), to: number) }
     func forgetScripts() { node.forgetScripts() }
     func subscribers(to key: String) -> Int? { node.subscribers(to: Resource(key)) }

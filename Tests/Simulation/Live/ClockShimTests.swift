@@ -73,7 +73,7 @@ struct ClockShimTests {
     }
 
     @Test("a jump by six weeks does not delete a fencing counter")
-    func fencingNumber() async throws {
+    func fencingCounter() async throws {
         let server = try Server()
         var configuration = Redlock.Configuration()
         configuration.fencing = true

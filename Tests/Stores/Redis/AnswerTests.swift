@@ -74,7 +74,7 @@ import Testing
                 .verb(.acquire(milliseconds: 1, .fenced(proposedToken: 5))), .list([.text("low"), .integer(8)]),
                 .fencingTokenTooLow(8)
             ),
-            (.verb(.raise(to: 5)), .list([.text("low"), .integer(1 << 53)]), .failed(.implausibleNumber(1 << 53))),
+            (.verb(.raise(to: 5)), .list([.text("low"), .integer(1 << 53)]), .failed(.implausibleCounter(1 << 53))),
             (.verb(.raise(to: 5)), .ok, .granted), (.verb(.raise(to: 5)), .integer(0), .missing),
             (.verb(.acquire(milliseconds: 1, .contended)), .null, violation("a null")),
             (acquire, .push(.refused("")), violation("a message of a channel")),
@@ -109,7 +109,7 @@ import Testing
         #expect(
             full
                 == KeyReport(
-                    value: .lock(ownerID, label: "web"), remaining: .milliseconds(1_500), fencingNumber: 42,
+                    value: .lock(ownerID, label: "web"), remaining: .milliseconds(1_500), fencingCounter: 42,
                     subscribers: 2))
         #expect(try report([.text("x"), .integer(-1), .null, waiting]).remaining == .forever)
         // The key expired between two answers.

@@ -6,7 +6,7 @@ package import RedlockRedis
 ///
 /// Each step is one script, which raises the node's low-water mark before it deletes anything. So the removal may stop after
 /// any step. It may be repeated, and run while locks are in use.
-package struct NumberRemoval: Sendable {
+package struct CounterRemoval: Sendable {
     /// The approximate number of keys in one step. It keeps the node busy for no longer than one or two milliseconds.
     package static let keysPerStep = 500
     /// How long one step may take.

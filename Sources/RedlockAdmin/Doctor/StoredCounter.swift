@@ -3,7 +3,7 @@ import RedlockPlatform
 package import RedlockRedis
 
 /// The value that a node has under the key of a fencing token.
-package enum StoredNumber: Hashable, Sendable {
+package enum StoredCounter: Hashable, Sendable {
     case missing
     case number(Int64)
     /// The value is not a number.

@@ -3,7 +3,7 @@ import RedlockCore
 // The state of nodes, clients and links according to the history, as far as the oracles need it.
 
 /// The state of a node.
-struct NodeScene: Sendable {
+struct ObservedNode: Sendable {
     struct Key: Sendable {
         var attempt: Int32
         /// In milliseconds on the node's wall clock.
@@ -33,10 +33,10 @@ struct NodeScene: Sendable {
     var staleKeyAt = -Clock.never
     /// When the node last answered with an error, or its errors began or ended.
     var erredAt: Int64 = -1
-    var faults = FaultScene()
+    var faults = ObservedFaults()
     /// Until when clients may quarantine the node because of signs that a history does not show: a clock that was set, or a
     /// key that is gone.
-    var doubtfulUntil = -Clock.never
+    var untrustedUntil = -Clock.never
     /// The latest fault that can take the node's keys, in words that follow the node's name.
     var harm: (at: Int64, words: String)?
     /// When the node's clock was last set forward, and by how much; zero if that undid a step back.
@@ -79,7 +79,7 @@ struct NodeScene: Sendable {
 }
 
 /// Faults in force, and when the last one began or ended.
-struct FaultScene: Sendable {
+struct ObservedFaults: Sendable {
     var active = 0
     var last = -Clock.never
 
@@ -102,7 +102,7 @@ struct ClientRules: Sendable {
 }
 
 /// The state of a client's process.
-struct ClientScene: Sendable {
+struct ObservedClient: Sendable {
     var clock = Clock(reading: 0)
     var wall = Clock(reading: 0)
     var isDown = false
@@ -121,7 +121,7 @@ struct ClientScene: Sendable {
     private(set) var view: [Int]
     /// The configuration that the rules need.
     let rules: ClientRules
-    var faults = FaultScene()
+    var faults = ObservedFaults()
     /// The latest fault that kept the process from running, in words that follow the client's name.
     var delay: String?
     /// How much the wall clock gained on the boot clock since the process acted last, in nanoseconds.
@@ -129,7 +129,7 @@ struct ClientScene: Sendable {
     /// When its clocks were last stopped.
     var stoppedAt = Clock.never
     /// Until when it may quarantine nodes because their clocks gained on its own in a stop.
-    var doubtsNodesUntil = -Clock.never
+    var distrustsNodesUntil = -Clock.never
     /// The last stop since the process acted last.
     var unseenStop: (at: Int64, length: Int64)?
     /// The last stop that the wall clock showed in the turn after it.
@@ -159,7 +159,7 @@ struct ClientScene: Sendable {
 }
 
 /// The link between one client and one node.
-struct LinkScene: Sendable {
+struct ObservedLink: Sendable {
     /// The connection in use; zero for none.
     var connection: UInt32 = 0
     var readyAt = Clock.never
@@ -169,7 +169,7 @@ struct LinkScene: Sendable {
     var executed = 0
     var replied = 0
     var readings = ClockReadings()
-    var faults = FaultScene()
+    var faults = ObservedFaults()
     /// What the client saw last, and when.
     var recordID: UInt64?
     var incarnation: String?
@@ -182,7 +182,7 @@ struct LinkScene: Sendable {
 }
 
 /// The state of a worker.
-struct CallerScene: Sendable {
+struct ObservedCaller: Sendable {
     enum Phase: Sendable {
         case idle
         case waiting
@@ -217,7 +217,7 @@ struct CallerScene: Sendable {
 }
 
 /// One attempt: an owner ID, and its history.
-struct AttemptScene: Sendable {
+struct ObservedAttempt: Sendable {
     let client: Int
     let resource: Int
     let life: Int
@@ -280,7 +280,8 @@ extension Checker {
 
     private mutating func recordRare(_ what: HistoryRecord.What) {
         switch what {
-        case .asked, .granted, .refused, .extended, .notExtended, .extensionAsked, .extensionAnswered, .lost, .doubted,
+        case .asked, .granted, .refused, .extended, .notExtended, .extensionAsked, .extensionAnswered, .lost,
+            .validityReduced,
             .releasing, .released, .valuesLost, .work, .foundInvalid, .toldOfWait, .toldOfHold, .toldOfPause,
             .strayAnswer,
             .unanswered:
@@ -289,7 +290,7 @@ extension Checker {
         case .suspected(let client, let node): checkSuspicion(of: node, by: client)
         case .toldOfQuarantine(let client, let node, let end): checkRecovery(of: node, for: client, until: end)
         case .grantedByDeposed(let operation, let attempt, let node):
-            recordPromise(operation, of: Int(attempt), on: node)
+            recordKeyDeadline(operation, of: Int(attempt), on: node)
             recordLostKey(of: Int(attempt), on: node)
         case .nodeDeposed(let node):
             for client in clients.indices { endConnection(client, node: node) }
@@ -302,7 +303,7 @@ extension Checker {
             checkLostKey(node, cause: cause)
             if cause == .restart, options.toleratesAmnesia { recordDataLoss(of: node, asOf: now) }
         case .nodeStopped, .nodeServes, .nodePaused, .nodeIsReplica, .nodeForgot, .nodeClock: recordNode(what)
-        case .numberLost(_, let resource, let number): recordNumberLost(what, resource: resource, number: number)
+        case .numberLost(_, let resource, let number): recordCounterLost(what, resource: resource, number: number)
         case .clientBegan, .clientEnded, .clientClock, .clientPaused, .clientShutsDown: recordClient(what)
         case .turnBegan(let client, let last): recordTurn(client, last: last)
         case .turnEnded(let client): checkOverdue(client)
@@ -380,9 +381,9 @@ extension Checker {
         }
         if let key {
             if key.attempt == attempt, attempt >= 0, effect != .errorReply {
-                recordPromise(operation, of: Int(attempt), on: node)
+                recordKeyDeadline(operation, of: Int(attempt), on: node)
             }
-            var state = NodeScene.Key(
+            var state = ObservedNode.Key(
                 attempt: key.attempt, expiresAt: key.expiresAt, connection: connection, setAt: now)
             if case .set = effect {
                 // The client has closed this connection, so no release can follow over it.
@@ -406,7 +407,7 @@ extension Checker {
             if attempts[Int(attempt)].endedAt >= 0 { mark(.lateSetAfterRelease) }
         case .missing: recordMissing(attempt, node: node)
         case .errorReply: nodes[node].erredAt = now
-        case .none, .created, .raised, .numbered, .deleted, .left, .partlySet: break
+        case .none, .created, .raised, .counterRaised, .deleted, .left, .partlySet: break
         }
     }
 
@@ -422,7 +423,7 @@ extension Checker {
         let before = nodes[node].live(resource, at: now)
         if let key, key.attempt != before?.attempt { nodes[node].staleKeyAt = now }
         let state = key.map {
-            NodeScene.Key(attempt: $0.attempt, expiresAt: $0.expiresAt, connection: 0, setAt: Clock.never)
+            ObservedNode.Key(attempt: $0.attempt, expiresAt: $0.expiresAt, connection: 0, setAt: Clock.never)
         }
         if evidence == .everything, let before {
             let isKept =
@@ -458,8 +459,8 @@ extension Checker {
     /// Notes that clients may quarantine the node for this time, because of what they notice now or a TTL later.
     mutating func doubt(_ node: Int) {
         let longest = clients.reduce(options.ttl) { max($0, $1.rules.recovery.count) }
-        nodes[node].doubtfulUntil = max(
-            nodes[node].doubtfulUntil, now + 4 * longest + SimulationOptions.milliseconds(2_000))
+        nodes[node].untrustedUntil = max(
+            nodes[node].untrustedUntil, now + 4 * longest + SimulationOptions.milliseconds(2_000))
     }
 
     // MARK: Clients
@@ -490,7 +491,7 @@ extension Checker {
             measureAll()
             recordClocks(client, clock: clock, wall: wall)
             updateRates()
-            checkLostNumbers()
+            checkLostCounters()
             for index in holders.open() where holders.all[index].client == client { recomputeEnd(index) }
         case .clientPaused(let client, let isPaused):
             clients[client].pauses += isPaused ? 1 : -1
@@ -512,7 +513,7 @@ extension Checker {
         findings.measurements.lostGrants.formUnion(open)
         for index in open { closeHold(index, reason: reason) }
         for caller in callers.indices where callers[caller].client == client {
-            callers[caller] = CallerScene(client: client)
+            callers[caller] = ObservedCaller(client: client)
         }
         for resource in 0..<options.resources {
             endAttempt(Int(latestAttempt[client * options.resources + resource]))
@@ -527,7 +528,7 @@ extension Checker {
         measureAll()
         lastFaultAt = now
         let fault = faults[index]
-        func update(_ scene: inout FaultScene) {
+        func update(_ scene: inout ObservedFaults) {
             scene.last = now
             if fault.duration > 0 { scene.active += isBeginning ? 1 : -1 }
         }

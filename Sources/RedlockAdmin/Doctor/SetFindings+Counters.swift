@@ -84,7 +84,7 @@ extension SetFindings {
     }
 }
 
-extension StoredNumber {
+extension StoredCounter {
     fileprivate var value: Int64? { if case .number(let number) = self { number } else { nil } }
 
     /// What is wrong with it; nil if nothing is.
@@ -102,7 +102,7 @@ extension StoredNumber {
 
 extension ServerReport {
     /// Nil if the node was not asked.
-    fileprivate func number(_ index: Int) -> StoredNumber? { numbers.indices.contains(index) ? numbers[index] : nil }
+    fileprivate func number(_ index: Int) -> StoredCounter? { numbers.indices.contains(index) ? numbers[index] : nil }
 
     /// What a proposal must exceed, if that is a number.
     fileprivate func height(_ index: Int) -> Int64? {

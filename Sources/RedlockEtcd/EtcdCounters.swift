@@ -4,7 +4,7 @@ package import RedlockIO
 package import RedlockCore
 
 /// Deletes old fencing tokens of an etcd cluster. It blocks.
-package enum EtcdNumbers {
+package enum EtcdCounters {
     package struct Report: Hashable, Sendable {
         /// The cluster's low-water mark; in a dry run, the low-water mark that it would get.
         package var lowWaterMark: Int64 = 0
