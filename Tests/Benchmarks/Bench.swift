@@ -63,7 +63,7 @@ struct Bench: Sendable {
                 try Task.checkCancellation()
                 let prefix = "round \(round) of \(options.rounds), \(benchCase.rawValue)"
                 switch benchCase {
-                case .healthy, .refused, .hung, .twoHung, .delay, .inMemory:
+                case .oneNode, .healthy, .refused, .hung, .twoHung, .delay, .inMemory:
                     for (callers, result) in try await measure(benchCase, prefix, baselineFirst: round % 2 == 1) {
                         loads[Load(benchCase: benchCase, callers: callers), default: []].append(result)
                     }
@@ -203,6 +203,10 @@ extension Bench {
                     benchCase, site.addresses, site.urls, prefix, baselineFirst: baselineFirst, secure: secure)
             }
         }
+        if benchCase == .oneNode {
+            return try await measure(
+                benchCase, [site.addresses[0]], [site.urls[0]], prefix, baselineFirst: baselineFirst)
+        }
         guard benchCase == .delay else {
             return try await measure(benchCase, site.addresses, site.urls, prefix, baselineFirst: baselineFirst)
         }
@@ -234,11 +238,12 @@ extension Bench {
         baselineFirst: Bool, secure: LibraryLoad? = nil
     ) async throws -> [(callers: Int, RoundResult)] {
         let callers = callers(of: benchCase)
-        let isFault = benchCase.needsOwnNodes && benchCase != .delay
+        let isFault = [.refused, .hung, .twoHung].contains(benchCase)
+        let usesDefaults = benchCase == .oneNode
         let redlock =
             benchCase == .inMemory
             ? try Redlock(nodes: InMemoryNodes(urls.count), configuration: .measuring)
-            : try Redlock(nodes: urls, configuration: .measuring)
+            : try Redlock(nodes: urls, configuration: usesDefaults ? Redlock.Configuration() : .measuring)
         return try await withRedlock(redlock) { redlock in
             let baselinePrefix = "\(site.keyPrefix)baseline:"
             let depth = callers.max() ?? 1
@@ -248,7 +253,8 @@ extension Bench {
             let isHealthy = benchCase == .healthy
             let loads = ComparedLoads(
                 benchCase: benchCase, time: options.time, prefix: prefix, progress: progress,
-                library: LibraryLoad(redlock: redlock, keyPrefix: site.keyPrefix), secure: secure,
+                library: LibraryLoad(redlock: redlock, keyPrefix: site.keyPrefix, usesDefaults: usesDefaults),
+                secure: secure,
                 baseline: Baseline(try wireBaseline()), tasks: isHealthy ? TaskBaseline(try wireBaseline()) : nil,
                 hiredis: isHealthy
                     ? Baseline(try HiredisBaseline(addresses, keyPrefix: baselinePrefix, depth: depth)) : nil)

@@ -4,10 +4,7 @@ import RedlockPlatform
 /// The program `redlock-bench`. It measures the library, and bare commands for comparison.
 @main
 enum BenchCommand {
-    static let cases = [
-        "healthy", "refused", "hung", "two-hung", "delay", "contended", "fencing", "in-memory", "modes", "memory",
-        "leases", "burst", "overload", "shards", "single",
-    ]
+    static let cases = BenchOptions.Case.allCases.map(\.rawValue)
 
     private static let options: [Option] =
         [

@@ -4,6 +4,8 @@ import RedlockIO
 struct BenchOptions: Sendable {
     /// A case: the state of the nodes, or a kind of load.
     enum Case: String, CaseIterable, Sendable {
+        /// What most users run: one node, `withLock`, and no options.
+        case oneNode = "one-node"
         /// All nodes answer.
         case healthy
         /// One of the nodes has ended; its port refuses connections.
@@ -40,6 +42,8 @@ struct BenchOptions: Sendable {
             switch self {
             case .healthy, .contended, .inMemory, .memory, .leases, .burst, .overload, .single: false
             case .refused, .hung, .twoHung, .delay, .shards: true
+            // With the default quarantine, the node keeps a record.
+            case .oneNode: true
             // Nodes keep fencing tokens for weeks.
             case .fencing: true
             // Locks with a minimum hold stay for a second.

@@ -2,6 +2,7 @@ import Dispatch
 import Redlock
 import RedlockHost
 import RedlockPlatform
+import RedlockServers
 
 // Contenders in processes of their own: this program again, as `redlock-bench bench-contender`. A contender reads its task
 // from standard input, including the nodes and passwords, and writes its results to standard output.

@@ -78,8 +78,8 @@ private struct KindLocks: Locking {
 
     func acquire(_ caller: Int) async throws -> Lease {
         let resource = resource(of: caller)
-        var wait = redlock.wait(upTo: LibraryLoad.wait)
-        return try await redlock.acquire(resource, kind.lockKind, ttl: LibraryLoad.ttl, &wait, renewal: .off)
+        let deadline = redlock.deadline(after: LibraryLoad.wait)
+        return try await redlock.acquire(resource, kind.lockKind, ttl: LibraryLoad.ttl, until: deadline, renewal: .off)
     }
 
     func release(_ lease: Lease) async {

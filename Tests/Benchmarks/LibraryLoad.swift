@@ -4,6 +4,8 @@ import Redlock
 struct LibraryLoad: Sendable {
     let redlock: Redlock
     let keyPrefix: String
+    /// Whether callers use `withLock` without options, instead of `acquire` and `release`.
+    var usesDefaults = false
 
     static let ttl = Duration.seconds(10)
     /// The limit for a caller to get its own resource. If it takes longer, the problem is not in the bench.
@@ -15,8 +17,21 @@ struct LibraryLoad: Sendable {
         callers: Int, for time: Duration, countsCPU: Bool = true
     ) async throws -> Figures {
         let resources = (0..<callers).map { Resource("\(keyPrefix)\($0)") }
+        if usesDefaults {
+            return try await TaskLoad(locks: DefaultLocks(redlock: redlock, resources: resources)).run(
+                callers: callers, for: time)
+        }
         return try await TaskLoad(locks: LibraryLocks(redlock: redlock, resources: resources)).run(
             callers: callers, for: time, countsCPU: countsCPU)
+    }
+}
+
+private struct DefaultLocks: LockCycle {
+    let redlock: Redlock
+    let resources: [Resource]
+
+    func cycle(of caller: Int) async throws -> Int64 {
+        try await redlock.withLock(resources[caller]) { _ in Stopwatch.nanoseconds }
     }
 }
 

@@ -111,7 +111,7 @@ extension NodeClient {
                 unsafe send(context.pointee.fd, $0.baseAddress! + sent, $0.count - sent, 0)
             }
             guard count > 0 || errno == EINTR else {
-                throw BenchError("\(address): \(unsafe String(cString: strerror(errno)))")
+                throw BenchError("\(address): \(describeError(errno))")
             }
             sent += max(count, 0)
         }

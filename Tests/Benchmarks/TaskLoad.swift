@@ -1,16 +1,31 @@
 /// Something that acquires and releases. Each caller has a resource of its own.
-protocol Locking: Sendable {
+protocol LockCycle: Sendable {
+    /// Returns when the lock was granted, by the ``Stopwatch``.
+    func cycle(of caller: Int) async throws -> Int64
+}
+
+/// A cycle of two separate calls.
+protocol Locking: LockCycle {
     associatedtype Held
 
     func acquire(_ caller: Int) async throws -> Held
     func release(_ held: Held) async throws
 }
 
+extension Locking {
+    func cycle(of caller: Int) async throws -> Int64 {
+        let held = try await acquire(caller)
+        let acquired = Stopwatch.nanoseconds
+        try await release(held)
+        return acquired
+    }
+}
+
 /// Tasks that acquire and release for a while.
 ///
 /// The type is generic, so that the compiler specializes it. The cost of calls through closures would count as the
 /// lock's.
-struct TaskLoad<Locks: Locking>: Sendable {
+struct TaskLoad<Locks: LockCycle>: Sendable {
     let locks: Locks
 
     private struct Outcome {
@@ -47,9 +62,7 @@ struct TaskLoad<Locks: Locking>: Sendable {
         var now = Stopwatch.nanoseconds
         repeat {
             let begun = now
-            let held = try await locks.acquire(caller)
-            let acquired = Stopwatch.nanoseconds
-            try await locks.release(held)
+            let acquired = try await locks.cycle(of: caller)
             now = Stopwatch.nanoseconds
             outcome.acquires.add(acquired - begun)
             outcome.cycles.add(now - begun)

@@ -18,7 +18,7 @@ struct BenchCommandTests {
         let object = try #require(json.lines.first)
         #expect(json.lines.count == 1)
         #expect(object.hasPrefix("{\"schema\":\"redlock-bench\",\"version\":2,"))
-        for benchCase in ["healthy", "refused", "hung", "two-hung", "delay"] {
+        for benchCase in ["one-node", "healthy", "refused", "hung", "two-hung", "delay"] {
             #expect(object.contains("{\"case\":\"\(benchCase)\",\"callers\":1,"))
             #expect(object.contains("{\"case\":\"\(benchCase)\",\"callers\":64,"))
         }
