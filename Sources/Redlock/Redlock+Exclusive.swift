@@ -1,6 +1,27 @@
 // The calls without a kind. Swift allows no default for a generic argument that the type of the body depends on.
 extension Redlock {
-    /// Runs `body` under an exclusive lock: see ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
+    /// Acquires an exclusive lock, runs `body` while the lock is renewed, and releases it, also if `body` throws.
+    ///
+    /// ```swift
+    /// try await redlock.withLock("invoice:42", waitingUpTo: .seconds(30)) { _ in try await charge() }
+    /// ```
+    ///
+    /// If the lock cannot be kept, `body` is cancelled before it expires, so `body` must heed cancellation. A reconnect and a quarantine
+    /// do not count towards `wait`: by default, the answer comes at most 8 s after it. For fencing tokens, readers and semaphores, see
+    /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
+    ///
+    /// - Parameters:
+    ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
+    ///   - ttl: How long the lock outlives a client that dies: 10 ms to 24 hours. Default 30 s. `body` may take longer.
+    ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. Default zero.
+    ///   - reentrant: Whether `body` runs at once if this task holds the lock already. Default false.
+    ///   - isolation: The actor that `body` runs on. Default: the caller's.
+    ///   - body: The work that needs the lock. Its argument is the lease.
+    /// - Returns: The value that `body` returned.
+    /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled before it had the lock; or ``RedlockError``.
+    ///   With the codes `lost` and `shutDown`, `body` may have run, in part or whole. It has not begun with `heldByAnother`,
+    ///   `unavailable` (too few nodes answer), `expired` (they answered too late), `accessDenied`, `alreadyHeld` (by this task) or
+    ///   `invalidArgument`.
     public func withLock<Value>(
         _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL, waitingUpTo wait: Duration = .zero,
         reentrant: Bool = false,
@@ -10,7 +31,11 @@ extension Redlock {
             resource, .exclusive, ttl: ttl, waitingUpTo: wait, reentrant: reentrant, isolation: isolation, body)
     }
 
-    /// Runs `body` under an exclusive lock if that is free: see ``withLockIfAvailable(_:_:ttl:isolation:_:)``.
+    /// Runs `body` under an exclusive lock if no other client holds it. It does not wait for a holder, and is otherwise like
+    /// ``withLock(_:ttl:waitingUpTo:reentrant:isolation:_:)``.
+    ///
+    /// - Returns: What `body` returned; nil if another client holds the lock.
+    /// - Throws: What `withLock` throws, except for `heldByAnother`. Unreachable nodes are an error, and not nil.
     public func withLockIfAvailable<Value>(
         _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL,
         isolation: isolated (any Actor)? = #isolation,
