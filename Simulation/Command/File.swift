@@ -68,7 +68,7 @@ enum File {
     }
 
     private static func failure(_ what: String, path: String) -> Failure {
-        Failure(description: "\(what) \(path): \(unsafe String(cString: strerror(errno)))")
+        Failure(description: "\(what) \(path): \(describeError(errno))")
     }
 }
 

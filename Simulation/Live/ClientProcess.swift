@@ -2,6 +2,7 @@ internal import Redlock
 internal import RedlockHost
 internal import RedlockJSON
 internal import RedlockPlatform
+internal import RedlockServers
 internal import RedlockSimulation
 
 /// A client: a separate process that uses the library like any service. It reports the results of its workers, and

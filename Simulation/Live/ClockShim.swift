@@ -1,12 +1,13 @@
 internal import RedlockHost
 internal import RedlockPlatform
+internal import RedlockServers
 internal import RedlockSimulation
 
 /// The preloaded library that changes the wall clock of servers and clients.
 package enum ClockShim {
     /// The path of the library. It is built beside the program, and installed in lib/redlock; `REDLOCK_CLOCK_SHIM` names another place.
     package static var path: String {
-        if let value = unsafe getenv("REDLOCK_CLOCK_SHIM") { return unsafe String(cString: value) }
+        if let path = environmentVariable("REDLOCK_CLOCK_SHIM") { return path }
         let installed = "\(buildFolder)/../lib/redlock/libredlock-clock.so"
         return unsafe access(installed, R_OK) == 0 ? installed : "\(buildFolder)/libredlock-clock.so"
     }

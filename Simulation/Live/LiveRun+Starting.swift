@@ -71,7 +71,7 @@ extension LiveRun {
     }
 
     static func isInPath(_ program: String) -> Bool {
-        guard let path = unsafe getenv("PATH").map({ unsafe String(cString: $0) }) else { return false }
+        guard let path = environmentVariable("PATH") else { return false }
         return path.split(separator: ":").contains { unsafe access("\($0)/\(program)", X_OK) == 0 }
     }
 

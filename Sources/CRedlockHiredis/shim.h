@@ -1,4 +1,4 @@
-// hiredis' reply reader and command formatter. Only names that hiredis 0.14 and 1.x share are used.
+// hiredis' reply reader. Only names that hiredis 0.14 and 1.x share are used.
 #ifndef REDLOCK_CHIREDIS_SHIM_H
 #define REDLOCK_CHIREDIS_SHIM_H
 

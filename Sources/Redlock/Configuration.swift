@@ -81,7 +81,7 @@ extension Redlock {
         /// for a ``retryDelay``, so that other processes get it.
         public var fallbackDelay: Duration = .seconds(1)
 
-        /// The largest number of attempts in one wait; at least 1. Default nil: no limit until the wait is over.
+        /// For `redlock-sim live`, whose scenarios must end after a given number of attempts. Nil for no limit.
         package var maximumAttempts: Int?
 
         /// How long before the end of validity a holder learns that its lease is lost. Default nil: a tenth of the TTL.
@@ -163,10 +163,6 @@ extension Redlock.Configuration {
         public var certificate: String?
         /// A file with the key of ``certificate``, as PEM, without a passphrase.
         public var key: String?
-        /// The name that the certificates of servers must have, instead of the host of their URLs. Default nil.
-        package var serverName: String?
-        /// Whether to accept any certificate. Default false. If true, an attacker in the network can pose as a node.
-        package var acceptsAnyCertificateUnsafely = false
 
         /// Creates settings with the defaults.
         public init() {}
@@ -176,8 +172,6 @@ extension Redlock.Configuration {
             settings.authorities = authorities
             settings.certificate = certificate
             settings.key = key
-            settings.serverName = serverName
-            settings.acceptsAnyCertificate = acceptsAnyCertificateUnsafely
             return settings
         }
     }
@@ -227,10 +221,6 @@ extension Redlock.Configuration {
 
         if case .fixed(let length) = quarantine { try check("quarantine", value: length, in: Self.quarantineLimits) }
         if let lossMargin { try check("lossMargin", value: lossMargin, in: .zero...Self.ttlLimits.upperBound) }
-        if let maximumAttempts, maximumAttempts < 1 {
-            throw RedlockError(
-                .invalidArgument, "maximumAttempts is \(maximumAttempts); it must be at least 1, or nil")
-        }
         if let maximumHold, maximumHold < Self.shortestMaximumHold {
             throw RedlockError(.invalidArgument, "maximumHold is \(maximumHold); it must be at least 10 ms, or nil")
         }

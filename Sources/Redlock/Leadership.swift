@@ -55,8 +55,8 @@ extension Redlock {
         defer { driver.candidates.withLock { $0 -= 1 } }
         var number = 1
         while true {
-            var wait = Wait.endless
-            let lease = try await acquire(resource, LockKind<FencedLease>.candidate, ttl: ttl, &wait, renewal: .scoped)
+            let lease = try await acquire(
+                resource, LockKind<FencedLease>.candidate, ttl: ttl, until: .distantFuture, renewal: .scoped)
             let stepDown = WaitScope.current?.add {
                 lease.state.stepDown(RedlockError(.lost, RedlockError.steppingDown, resource: resource))
             }

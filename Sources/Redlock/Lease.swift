@@ -89,10 +89,10 @@ extension Lease {
 
     /// Whether the lease is valid, but its loss has become likely. It is at risk in three cases:
     ///
-    /// - An extension failed.
-    /// - Half of the TTL has passed without the extension that was due.
+    /// - A renewal failed.
+    /// - Half of the TTL has passed without the renewal that was due.
     /// - No spare node is left: exactly a quorum of nodes has the key, and repair has not changed that in a fifth of
-    ///   the TTL (in up to two fifths if the node timeout is more than a tenth of the TTL).
+    ///   the TTL or in 3 s, whichever is less. A long node timeout can double that time.
     ///
     /// This is a good moment to save work. The risk ends when the lease was extended and more nodes have the key; the
     /// library works on both. The value is false after the lease is lost or released. ``Redlock/Event/Kind/atRisk``
@@ -131,6 +131,7 @@ extension Lease {
 
     /// Waits for the renewal that checks the lease: at most for the node timeout.
     private func waitForCheck() async {
+        guard state.withLock({ $0.needsCheck }) else { return }
         await Suspension.wait { if !state.awaitCheck($0) { $0.resumeHere() } }
     }
 
@@ -211,15 +212,15 @@ extension Lease {
     @discardableResult
     public func release() async -> Bool {
         let lapse = isValid || state.releaseBegun ? nil : await lossOrLapse()
-        await release(by: .release(lock))
+        await sendRelease()
         return lapse == nil && loss == nil
     }
 
-    @inline(__always)
-    func release(by message: Driver.Message) async {
+    /// Returns when the release has ended, whoever began it.
+    func sendRelease() async {
         await Suspension.wait { caller in
             switch state.beginRelease(of: caller) {
-            case .begun: driver.post(message)
+            case .begun: driver.post(.release(lock))
             case .underWay: break
             case .over: caller.resumeHere()
             }

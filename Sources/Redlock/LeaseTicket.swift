@@ -16,11 +16,10 @@ public struct LeaseTicket: Hashable, Sendable {
     /// The fencing token of the lease; nil for none.
     public let fencingToken: Int64?
     let ownerID: OwnerID
-    /// Nil in a ticket that ends after the resource.
-    let origin: TicketOrigin?
+    let origin: TicketOrigin
 
-    /// The key prefix of the client that made the ticket; nil if it is not known.
-    package var keyPrefix: [UInt8]? { origin?.keyPrefix }
+    /// The key prefix of the client that made the ticket.
+    package var keyPrefix: [UInt8] { origin.keyPrefix }
 
     package init(_ lease: Lease) {
         resource = lease.resource
@@ -41,14 +40,13 @@ extension LeaseTicket: LosslessStringConvertible {
             ownerID.description, String(milliseconds), fencingToken.map(String.init) ?? "-",
             Self.digits(resource.bytes),
         ]
-        let index = origin.map { [Self.digits($0.keyPrefix), $0.nodesText] } ?? []
-        return ([Self.mark] + lease + index).joined(separator: ".")
+        return ([Self.mark] + lease + [Self.digits(origin.keyPrefix), origin.nodesText]).joined(separator: ".")
     }
 
     /// Reads a ticket; nil if the text is none.
     public init?(_ description: String) {
         let parts = description.split(separator: ".", omittingEmptySubsequences: false)
-        guard [5, 7].contains(parts.count), parts[0] == Self.mark, let ownerID = OwnerID([UInt8](parts[1].utf8)),
+        guard parts.count == 7, parts[0] == Self.mark, let ownerID = OwnerID([UInt8](parts[1].utf8)),
             let milliseconds = Int64(parts[2]), milliseconds > 0,
             .milliseconds(milliseconds) <= Redlock.Configuration.ttlLimits.upperBound,
             let name = Self.bytes(parts[4]), !name.isEmpty
@@ -59,10 +57,10 @@ extension LeaseTicket: LosslessStringConvertible {
             guard let number = Int64(parts[3]), number > 0 else { return nil }
             fencingToken = number
         }
-        origin =
-            parts.count == 5 ? nil : Self.bytes(parts[5]).flatMap { TicketOrigin(keyPrefix: $0, nodesText: parts[6]) }
-        guard parts.count == 5 || origin != nil else { return nil }
-        guard name.count + (origin?.keyPrefix.count ?? 0) <= Limits.resourceBytes else { return nil }
+        guard let keyPrefix = Self.bytes(parts[5]), name.count + keyPrefix.count <= Limits.resourceBytes,
+            let origin = TicketOrigin(keyPrefix: keyPrefix, nodesText: parts[6])
+        else { return nil }
+        self.origin = origin
         self.ownerID = ownerID
         ttl = .milliseconds(milliseconds)
         resource = Resource(bytes: name)
@@ -163,7 +161,6 @@ extension Redlock {
         await Suspension.wait { request.suspend($0) }
         do throws(RedlockError) {
             return try request.takeLease(Lease.self, of: ticket.resource, ttl: details.ttl, from: self, driver: driver)
-                .lease
         } catch {
             guard error.code == .heldByAnother else { throw error }
             guard await isOver(ticket, key: key) else {
@@ -188,7 +185,7 @@ extension Redlock {
     /// - Throws: ``RedlockError`` with the code `unavailable` if no quorum of the ticket's nodes confirmed that the key is gone.
     @discardableResult
     public func release(_ ticket: LeaseTicket) async throws(RedlockError) -> Bool {
-        let origin = ticket.origin ?? TicketOrigin(self)
+        let origin = ticket.origin
         let key = origin.keyPrefix + ticket.resource.bytes
         let looks = await readKeys(at: [key])[0]
         let votes = zip(await driver(for: key).adminRequest(.release(key: key, ownerID: ticket.ownerID)), looks).map {
@@ -212,12 +209,12 @@ extension Redlock {
 
     /// Whether the ticket was made with another list of nodes, or with other names for them.
     package func hasOtherNodes(than ticket: LeaseTicket) -> Bool {
-        ticket.origin.map { $0.lists != TicketOrigin(self).lists } ?? false
+        ticket.origin.lists != TicketOrigin(self).lists
     }
 
     /// Whether so many nodes are known to lack the ticket's key that no list has it on a quorum.
     private func isOver(_ ticket: LeaseTicket, key: [UInt8]) async -> Bool {
-        guard ticket.origin?.sharesList(with: self) != false else { return false }
+        guard ticket.origin.sharesList(with: self) else { return false }
         let keys = await readKeys(at: [key])[0].map { try? $0.get() }
         let possible = NodeSet(first: keys.count).filter {
             keys[$0] == nil || keys[$0]?.value?.owner?.ownerID == ticket.ownerID
@@ -226,7 +223,7 @@ extension Redlock {
     }
 
     private func checkOrigin(of ticket: LeaseTicket) throws(RedlockError) {
-        guard let origin = ticket.origin else { return }
+        let origin = ticket.origin
         guard origin.keyPrefix == configuration.keyPrefixBytes else {
             throw RedlockError(
                 .invalidArgument,

@@ -45,7 +45,7 @@ extension Redlock {
     package func vote(_ failure: Vote.Failure, of node: Int) -> NodeVote { driver.nodeVote(.failed(failure), of: node) }
 
     /// Whether the time of a wait is over.
-    package func isOver(_ wait: Wait) -> Bool { driver.clock.now() >= wait.deadline }
+    package func hasPassed(_ deadline: Instant) -> Bool { driver.clock.now() >= deadline }
 }
 
 extension Driver {

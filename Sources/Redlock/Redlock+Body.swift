@@ -67,7 +67,7 @@ extension Lease {
     /// Releases the lock, and throws the loss of the lease if there was one.
     package func releaseAfterWork() async throws(RedlockError) {
         let lapse = await lossOrLapse()
-        await release(by: .release(lock))
+        await sendRelease()
         if let loss = lapse ?? loss { throw loss }
     }
 
@@ -82,7 +82,7 @@ extension Lease {
 
 /// The task executor that the current task prefers. A new task does not inherit it.
 private func preferredExecutor() -> (any TaskExecutor)? {
-    guard #available(macOS 26, *) else { return nil }
+    guard #available(macOS 26.4, *) else { return nil }
     return unsafe withUnsafeCurrentTask { unsafe $0?.unownedTaskExecutor?.asTaskExecutor() }
 }
 

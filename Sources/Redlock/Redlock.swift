@@ -195,20 +195,11 @@ extension Redlock {
             if let loss = await lease.lossOrLapse() { throw loss }
             return try await body(lease)
         }
-        var wait = self.wait(upTo: wait)
-        return try await hold(resource, kind: kind, ttl: ttl, wait: &wait, isolation: isolation, body)
-    }
-
-    /// Acquires the lock and runs `body`. If a lease is over before `body` begins, the wait goes on.
-    func hold<Held, Value>(
-        _ resource: Resource, kind: LockKind<Held>, ttl: Duration, wait: inout Wait,
-        isolation: isolated (any Actor)?,
-        _ body: (Held) async throws -> Value
-    ) async throws -> Value {
+        let deadline = self.deadline(after: wait)
         while true {
-            let lease = try await acquire(resource, kind, ttl: ttl, &wait, renewal: .scoped)
+            let lease = try await acquire(resource, kind, ttl: ttl, until: deadline, renewal: .scoped)
             if let value = try await run(body, under: lease, kind: kind, isolation: isolation) { return value }
-            try await giveUp(lease, wait: &wait)
+            try await giveUp(lease, until: deadline)
         }
     }
 
@@ -216,6 +207,7 @@ extension Redlock {
     /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///
     /// - Returns: What `body` returned; nil if another client holds the lock.
+    /// - Throws: What `withLock` throws, except for `heldByAnother`. Unreachable nodes are an error, and not nil.
     public func withLockIfAvailable<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration = Redlock.defaultTTL,
         isolation: isolated (any Actor)? = #isolation, _ body: (Held) async throws -> Value
@@ -248,20 +240,21 @@ extension Redlock {
         waitingUpTo wait: Duration = .zero, autoRenew: Bool = true
     ) async throws -> Held {
         let resource = resource.lockResource
-        var wait = self.wait(upTo: wait)
+        let deadline = self.deadline(after: wait)
         while true {
-            let lease = try await acquire(resource, kind, ttl: ttl, &wait, renewal: autoRenew ? .on : .off)
+            let lease = try await acquire(resource, kind, ttl: ttl, until: deadline, renewal: autoRenew ? .on : .off)
             if await lease.isValidAfterCheck() {
                 lease.beginWork(kind)
                 return lease
             }
-            try await giveUp(lease, wait: &wait)
+            try await giveUp(lease, until: deadline)
         }
     }
 
     /// Acquires the lock if no other client holds it. It does not wait, and is otherwise like ``acquire(_:_:ttl:waitingUpTo:autoRenew:)``.
     ///
     /// - Returns: Nil if another client holds the lock.
+    /// - Throws: What `acquire` throws, except for `heldByAnother`. Unreachable nodes are an error, and not nil.
     public func tryLock<Held>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held> = .exclusive, ttl: Duration = Redlock.defaultTTL,
         autoRenew: Bool = true
@@ -272,21 +265,20 @@ extension Redlock {
 
     /// Acquires the lock, and returns a lease that may be over before this task continues.
     ///
-    /// If the work must not begin on such a lease, the caller checks the lease and calls ``giveUp(_:wait:)``.
+    /// If the work must not begin on such a lease, the caller checks the lease and calls ``giveUp(_:until:)``.
     package func acquire<Held>(
-        _ resource: Resource, _ kind: LockKind<Held> = .exclusive, ttl: Duration, _ wait: inout Wait,
+        _ resource: Resource, _ kind: LockKind<Held> = .exclusive, ttl: Duration, until deadline: Instant,
         renewal: AutoRenewal
     ) async throws -> Held {
-        let (request, driver) = try post(resource, kind: kind, ttl: ttl, wait: wait, renewal: renewal)
+        let (request, driver) = try post(resource, kind: kind, ttl: ttl, until: deadline, renewal: renewal)
         await WaitScope.suspend(interrupt: { request.cancel(at: driver) }) { request.suspend($0) }
-        let (lease, attempts): (Held, Int)
+        let lease: Held
         do {
-            (lease, attempts) = try request.takeLease(
+            lease = try request.takeLease(
                 Held.self, of: resource, ttl: Nanoseconds(ttl), from: self, driver: driver)
         } catch {
             throw error.code == .cancelled ? CancellationError() : error as any Error
         }
-        wait.attemptsLeft? -= attempts
         do { try WaitScope.check() } catch {
             await lease.release()
             throw error
@@ -296,22 +288,24 @@ extension Redlock {
 
     /// Releases a lease that was over, or lost, before its holder began.
     ///
-    /// - Throws: ``RedlockError`` with the code `expired` if no time or no attempt is left to acquire the lock again.
-    package func giveUp(_ lease: Lease, wait: inout Wait) async throws(RedlockError) {
+    /// - Throws: ``RedlockError`` with the code `expired` if no time is left to acquire the lock again.
+    package func giveUp(_ lease: Lease, until deadline: Instant) async throws(RedlockError) {
         let loss = await lease.lossOrLapse()
         await lease.release()
         if let loss, loss.code == .shutDown { throw loss }
-        let isSpent = wait.attemptsLeft.map { $0 <= 0 } ?? false
-        guard isSpent || driver.clock.now() >= wait.deadline else { return }
+        guard driver.clock.now() >= deadline else { return }
         let reason = loss.map { ": \($0.message)" } ?? ""
         throw RedlockError(
             .expired, "the lease ended before its holder could begin\(reason)", resource: lease.resource,
             votes: loss?.votes ?? [])
     }
 
+    /// The end of a wait that begins now. A negative length is zero.
+    package func deadline(after wait: Duration) -> Instant { driver.clock.now() + Nanoseconds(max(wait, .zero)) }
+
     /// Checks the arguments and posts the request. The answer may come before the function returns.
     private func post(
-        _ resource: Resource, kind: LockKind<some Lease>, ttl: Duration, wait: Wait, renewal: AutoRenewal
+        _ resource: Resource, kind: LockKind<some Lease>, ttl: Duration, until deadline: Instant, renewal: AutoRenewal
     ) throws -> (LockRequest, Driver) {
         let isSeveral = resource.isSeveral
         let key = try isSeveral ? configuration.listKey(of: resource) : configuration.key(of: resource)
@@ -319,11 +313,10 @@ extension Redlock {
         var details = plainRequest
         details.key = key
         details.ttl = Nanoseconds(ttl)
-        details.deadline = wait.deadline
+        details.deadline = deadline
         details.autoRenew = renewal != .off
         details.isScoped = renewal == .scoped
         details.mode = isSeveral ? .several : .exclusive
-        if details.maximumAttempts != wait.attemptsLeft { details.maximumAttempts = wait.attemptsLeft }
         details.endsIfDenied = !hasChangingCredentials
         var hasFencing = kind.isFenced || configuration.fencing
         try kind.apply(to: &details, hasFencing: &hasFencing, resource: resource)

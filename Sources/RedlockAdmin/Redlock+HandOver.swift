@@ -17,7 +17,8 @@ extension Redlock {
         async throws
     {
         let resource = resource.lockResource
-        let (key, wait) = (try configuration.key(of: resource), self.wait(upTo: wait))
+        let key = try configuration.key(of: resource)
+        let deadline = deadline(after: wait)
         guard hasRedisNode else {
             throw RedlockError(.invalidArgument, "a hand-over needs a Redis or Valkey node", resource: resource)
         }
@@ -27,7 +28,7 @@ extension Redlock {
             leader = leader ?? (report.state == .held ? report.value : nil)
             guard report.state == .unclear || report.state == .held && report.value == leader else { return }
             try Task.checkCancellation()
-            guard !isOver(wait) else {
+            guard !hasPassed(deadline) else {
                 throw report.state == .unclear
                     ? RedlockError(.unavailable, "too few nodes answered", resource: resource)
                     : RedlockError(.heldByAnother, "the holder has not stepped down", resource: resource)

@@ -76,7 +76,7 @@ final class Acquisition {
             let count = unsafe rest.withUnsafeBytes {
                 unsafe RedlockPlatform.write(STDOUT_FILENO, $0.baseAddress, $0.count)
             }
-            guard count > 0 || errno == EAGAIN else { return unsafe String(cString: strerror(errno)) }
+            guard count > 0 || errno == EAGAIN else { return describeError(errno) }
             rest = rest.dropFirst(max(count, 0))
         }
         return nil

@@ -8,7 +8,7 @@ enum Ending {
     static func end(_ code: Int32) -> Never {
         let failure = Console.writeFailure
         if let failure {
-            Console.complain("redlock: its output cannot be written: \(unsafe String(cString: strerror(failure)))")
+            Console.complain("redlock: its output cannot be written: \(describeError(failure))")
         }
         Console.flush()
         MainLoop.shared.takePendingSignals()

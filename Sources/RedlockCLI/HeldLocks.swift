@@ -17,7 +17,7 @@ struct HeldLocks: Sendable {
     /// `PROCESS KEY NODE,NODE`: fields without spaces, entries separated by semicolons, outermost first.
     private let entries: [Substring]
 
-    static let inherited = HeldLocks(unsafe getenv(name).map { unsafe String(cString: $0) } ?? "")
+    static let inherited = HeldLocks(environmentVariable(name) ?? "")
 
     init(_ text: String) {
         entries = text.split(separator: ";")

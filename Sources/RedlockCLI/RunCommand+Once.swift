@@ -20,10 +20,10 @@ extension RunCommand {
             options.resource, run: once.run, of: once.timetable, ttl: options.ttl, memory: once.memory,
             policy: once.policy, configuration: redlock.configuration)
         if let warning = once.lateStartWarning { log.warning(warning, event: "lateStart") }
-        var wait = redlock.wait(upTo: max(options.wait, shortestWait))
+        let deadline = redlock.deadline(after: max(options.wait, shortestWait))
         let skipped = Outcome.skipped(exitCode: once.isContentWithOthers ? 0 : ExitCode.alreadyDone)
         do {
-            switch try await redlock.beginRun(&request, kind: .exclusive, wait: &wait) {
+            switch try await redlock.beginRun(&request, kind: .exclusive, until: deadline) {
             case .begun(let attempt, let holder):
                 return try await work(job, on: attempt, as: holder, options: options, redlock: redlock, log: log)
             case .declined(.gaveUp(let last)): throw RedlockError(attemptsExhaustedBy: last, of: options.resource)

@@ -72,14 +72,14 @@ enum RunCommand {
             if let once = options.once {
                 return try await runOnce(job, once: once, options: options, redlock: redlock, log: log)
             }
-            var wait = redlock.wait(upTo: options.wait)
+            let deadline = redlock.deadline(after: options.wait)
             while true {
                 let lease = try await redlock.acquire(
-                    options.resource, options.kind, ttl: options.ttl, &wait, renewal: .scoped)
+                    options.resource, options.kind, ttl: options.ttl, until: deadline, renewal: .scoped)
                 if let outcome = await run(job, under: lease, options: options, redlock: redlock, log: log) {
                     return outcome
                 }
-                try await redlock.giveUp(lease, wait: &wait)
+                try await redlock.giveUp(lease, until: deadline)
             }
         } catch {
             return .notStarted(await redlock.namingHolder(in: error))
@@ -189,7 +189,7 @@ extension RunCommand {
         switch outcome {
         case .done(let outcome):
             // An outer `redlock run` takes the exit code 0 for its run's success.
-            let isScheduled = unsafe options.once != nil || getenv(runVariable) != nil
+            let isScheduled = options.once != nil || environmentVariable(runVariable) != nil
             guard isScheduled, outcome.exitCode == 0, let signal = outcome.interruption else {
                 return outcome.exitCode
             }

@@ -187,7 +187,7 @@ enum StatusCommand {
         var last = View(statuses: [])
         while Console.isOutputRead {
             let next = ContinuousClock.now + interval
-            let view = try await look()
+            let view = try await readView()
             if Console.outputIsScreen, !asJSON {
                 let lines = ["\(Timestamp.now)  every \(interval.argument), Ctrl-C ends", "", view.text] + view.remarks
                 Console.redraw(lines.joined(separator: "\n"))

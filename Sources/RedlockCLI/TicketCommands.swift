@@ -102,7 +102,8 @@ enum TicketCommands {
         var configuration = try ClientOptions.configuration(arguments)
         // The nodes have to be connected first, and there is one attempt.
         if !arguments.has("node-timeout") { configuration.nodeTimeout = .seconds(1) }
-        if let prefix = ticket.keyPrefix, prefix != configuration.keyPrefixBytes {
+        let prefix = ticket.keyPrefix
+        if prefix != configuration.keyPrefixBytes {
             Console.complain("redlock: the ticket was made with --key-prefix \(prefix.shellWord), so that is used")
             configuration.keyPrefixBytes = prefix
         }

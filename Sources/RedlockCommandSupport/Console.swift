@@ -67,7 +67,7 @@ package enum Console {
     private static let errorsShowColours = showsColours(.errors)
 
     private static func variable(_ name: String) -> String {
-        unsafe getenv(name).map { unsafe String(cString: $0) } ?? ""
+        environmentVariable(name) ?? ""
     }
 
     private static func showsColours(_ stream: Stream) -> Bool {

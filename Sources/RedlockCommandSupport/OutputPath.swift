@@ -14,7 +14,7 @@ enum OutputPath {
     static func problem(withFolder path: String) -> String? {
         guard isFolder(path) else { return "there is no folder \(path.printable)" }
         guard unsafe access(path, W_OK | X_OK) == 0 else {
-            return "\(path.printable): \(unsafe String(cString: strerror(errno)))"
+            return "\(path.printable): \(describeError(errno))"
         }
         return nil
     }

@@ -14,7 +14,7 @@ struct Settings {
         let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else {
             guard isNeeded || errno != ENOENT else { return }
-            throw UsageError("\(name): \(unsafe String(cString: strerror(errno)))")
+            throw UsageError("\(name): \(describeError(errno))")
         }
         defer { close(descriptor) }
         var (status, bytes) = (stat(), [UInt8](repeating: 0, count: Self.limitBytes + 1))

@@ -18,7 +18,7 @@ package enum Folder {
 
     /// The parent of temporary folders: TMPDIR, or /tmp if that is not set.
     package static var temporary: String {
-        unsafe getenv("TMPDIR").map { unsafe String(cString: $0) } ?? "/tmp"
+        environmentVariable("TMPDIR") ?? "/tmp"
     }
 
     /// Creates a new folder and returns its path. Returns nil if that fails, with the reason in `errno`.

@@ -245,12 +245,3 @@ extension EventLoop {
         onTimer()
     }
 }
-
-/// The system's message for an error number.
-package func describeError(_ number: Int32) -> String {
-    unsafe withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { buffer in
-        // This is the POSIX variant: it is thread-safe, fills the buffer and returns a status.
-        unsafe strerror_r(number, buffer.baseAddress!, buffer.count) == 0
-            ? unsafe String(cString: buffer.baseAddress!) : "error \(number)"
-    }
-}

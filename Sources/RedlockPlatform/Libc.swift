@@ -12,15 +12,18 @@
 @_exported public import Glibc
 #endif
 
-/// Fills at most 256 bytes with random numbers of the operating system. Returns false if that fails.
-@inlinable
-public func fillRandomly(_ bytes: UnsafeMutableRawPointer, count: Int) -> Bool {
-    #if canImport(Darwin)
-    unsafe arc4random_buf(bytes, count)
-    return true
-    #else
-    return unsafe getentropy(bytes, count) == 0
-    #endif
+/// The system's message for an error number.
+package func describeError(_ number: Int32) -> String {
+    unsafe withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { buffer in
+        // This is the POSIX variant: it is thread-safe, fills the buffer and returns a status.
+        unsafe strerror_r(number, buffer.baseAddress!, buffer.count) == 0
+            ? unsafe String(cString: buffer.baseAddress!) : "error \(number)"
+    }
+}
+
+/// The value of an environment variable; nil if it is not set. Bytes that are not UTF-8 are replaced.
+package func environmentVariable(_ name: String) -> String? {
+    unsafe getenv(name).map { unsafe String(cString: $0) }
 }
 
 extension stat {

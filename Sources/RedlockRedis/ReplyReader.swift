@@ -200,7 +200,8 @@ extension Reply {
         guard let start = unsafe reply.str else { return "" }
         let count = min(unsafe Int(reply.len), quotedBytes)
         let text = unsafe String(decoding: UnsafeRawBufferPointer(start: start, count: count), as: UTF8.self)
-        let whole = text.withoutArguments
+        // Redis quotes the arguments of an unknown command, among them our owner IDs and passwords.
+        let whole = String(text[..<(text.firstRange(of: ", with args")?.lowerBound ?? text.endIndex)])
         guard unsafe Int(reply.len) > quotedBytes, whole.count == text.count else { return whole.printable }
         // Cut at the end of a word. If the last word is too long, cut within it.
         let end = whole.suffix(longestWord).lastIndex(of: " ") ?? whole.index(before: whole.endIndex)
@@ -231,18 +232,5 @@ extension Push {
             let start = unsafe element.pointee.str
         else { return nil }
         return unsafe [UInt8](UnsafeRawBufferPointer(start: start, count: Int(element.pointee.len)))
-    }
-}
-
-extension String {
-    /// Redis quotes the arguments of an unknown command, among them our owner IDs and passwords.
-    fileprivate var withoutArguments: String {
-        let mark = ", with args"
-        var start = startIndex
-        while start < endIndex {
-            if self[start...].hasPrefix(mark) { return String(self[..<start]) }
-            start = index(after: start)
-        }
-        return self
     }
 }

@@ -36,7 +36,7 @@ import Testing
 
     private func take() throws -> Lease {
         let redlock = try Redlock(nodes: ["unix:///nowhere"])
-        return try request.takeLease(Lease.self, of: "x", ttl: .seconds(1), from: redlock, driver: redlock.driver).lease
+        return try request.takeLease(Lease.self, of: "x", ttl: .seconds(1), from: redlock, driver: redlock.driver)
     }
 
     @Test("A request can be finished before its task waits")

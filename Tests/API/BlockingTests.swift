@@ -130,7 +130,7 @@ struct BlockingTests {
         let lease = try await redlock.acquire("r", ttl: .seconds(60), autoRenew: false)
         for node in nodes { node.hang() }
         // It is suspended in the call when `immediate` returns.
-        let caller = Task.immediate {
+        let caller = immediateTask {
             try await withTaskCancellationHandler {
                 if isRelease { await lease.release() } else { try await lease.extend() }
             } onCancel: {
@@ -156,12 +156,12 @@ struct BlockingTests {
         let redlock = try Redlock(nodes: nodes)
         let first = try await redlock.acquire("first", ttl: .seconds(60), autoRenew: false)
         let lease = try await redlock.acquire("r", ttl: .seconds(2), waitingUpTo: .seconds(30), autoRenew: true)
-        let waiter = Task.immediate { await lease.waitForLoss() }
+        let waiter = immediateTask { await lease.waitForLoss() }
         redlock.observe { if $0.kind == .lost, $0.resource == "first" { meeting.wait(for: 1) } }
         _ = await redlock.health
         nodes.takeAway("first")
         // This task's thread may take the turn that blocks.
-        try startThread { _ = Task.immediate { try await first.extend() } }
+        try startThread { _ = immediateTask { try await first.extend() } }
         try await eventually("the lease is not valid") { !lease.isValid }
         // A loss that the engine does not know would not stop the extensions.
         #expect(lease.loss == nil)

@@ -8,24 +8,6 @@ import Testing
 struct ConvenienceTests {
     private let nodes = InMemoryNodes(1, clock: ManualClock())
 
-    @Test("The attempts of leases that were given up count against the limit")
-    func attemptsOfOneWait() async throws {
-        var configuration = Redlock.Configuration()
-        configuration.maximumAttempts = 2
-        let redlock = try Redlock(nodes: InMemoryNodes(3), configuration: configuration)
-        var wait = redlock.wait(upTo: .seconds(3_000))
-        let first = try await redlock.acquire("r", ttl: .seconds(60), &wait, renewal: .off)
-        try await redlock.giveUp(first, wait: &wait)
-        let second = try await redlock.acquire("r", ttl: .seconds(60), &wait, renewal: .off)
-        do throws(RedlockError) {
-            try await redlock.giveUp(second, wait: &wait)
-            Issue.record("a third attempt is allowed")
-        } catch {
-            #expect(error.code == .expired)
-        }
-        await redlock.shutdown()
-    }
-
     @Test("withClient shuts down if its body throws")
     func scope() async throws {
         struct Broken: Error {}

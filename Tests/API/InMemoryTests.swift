@@ -120,7 +120,7 @@ struct InMemoryTests {
         }
         let lease = try await task.value
         #expect(lease.remaining <= .milliseconds(9_898 - 30))
-        let end = Task.immediate { await lease.release() }
+        let end = immediateTask { await lease.release() }
         while nodes.hasKey("a") { await clock.advance(by: .milliseconds(10)) }
         #expect(await end.value)
         await redlock.shutdown()

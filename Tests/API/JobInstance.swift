@@ -27,7 +27,7 @@ final class JobInstance: Sendable {
             [isDead] loop, _ in
             (MortalLinks(InMemoryLinks(to: nodes, loop: loop, label: ""), isDead: isDead), nil)
         }
-        task = Task.immediate { [redlock] in try await redlock.runOnSchedule("job", schedule, policy: policy, body) }
+        task = immediateTask { [redlock] in try await redlock.runOnSchedule("job", schedule, policy: policy, body) }
     }
 
     deinit { task.cancel() }

@@ -31,7 +31,7 @@ struct LossSignalTests {
         let redlock = try Redlock(nodes: InMemoryNodes(1, clock: clock))
         for _ in 0..<Self.rounds {
             let lease = try await redlock.acquire("job", ttl: .seconds(1), autoRenew: false)
-            let waiter = Task.immediate { await lease.waitForLoss() }
+            let waiter = immediateTask { await lease.waitForLoss() }
             await clock.advance(by: .milliseconds(950))
             waiter.cancel()
             #expect(await waiter.value?.code == .lost)
@@ -47,7 +47,7 @@ struct LossSignalTests {
         await #expect(throws: RedlockError.self) {
             try await redlock.withLock("job") { lease in
                 nodes.takeAway("job")
-                let waiter = Task.immediate { await lease.waitForLoss() }
+                let waiter = immediateTask { await lease.waitForLoss() }
                 await withTaskCancellationHandler {
                     await clock.advance(by: .seconds(10))
                 } onCancel: {

@@ -64,7 +64,7 @@ struct ObserverTests {
         let nodes = InMemoryNodes(5)
         let redlock = try Redlock(nodes: nodes)
         let lease = try await redlock.acquire("r", ttl: .seconds(60), autoRenew: false)
-        let waiting = Task.immediate {
+        let waiting = immediateTask {
             try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(600), autoRenew: false)
         }
         let healthy = await redlock.health
@@ -89,10 +89,10 @@ struct ObserverTests {
         // Calls from an observer are handled together, when the observer has returned.
         configuration.observe { event in
             guard event.kind == .acquired, let redlock = redlock.withLock({ $0 }) else { return }
-            let waiting = Task.immediate {
+            let waiting = immediateTask {
                 try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(600), autoRenew: false)
             }
-            let health = Task.immediate { await redlock.health.waiting }
+            let health = immediateTask { await redlock.health.waiting }
             calls.withLock { $0 = (waiting, health) }
         }
         let instance = try Redlock(nodes: InMemoryNodes(3), configuration: configuration)

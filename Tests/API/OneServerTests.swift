@@ -30,8 +30,8 @@ struct OneServerTests {
         try await other.withLock("s") { _ in }
         nodes[0].restart()
         await clock.advance(by: .seconds(1))
-        let request = Task.immediate { try await other.withLock("s") { _ in } }
-        let job = Task.immediate { try await other.once("job", run: ScheduledRun("1")) { _ in true } }
+        let request = immediateTask { try await other.withLock("s") { _ in } }
+        let job = immediateTask { try await other.once("job", run: ScheduledRun("1")) { _ in true } }
         await clock.advance(by: .seconds(1))
         #expect(await other.health.waiting == 2)
         await clock.advance(by: .seconds(2))

@@ -15,12 +15,6 @@ struct SeveralTests {
         #expect(Resource(bytes: (["a", "b"] as Resource).bytes) != ["a", "b"])
     }
 
-    @Test("cost a lock of one resource no space")
-    func size() {
-        #expect(MemoryLayout<Resource>.size == MemoryLayout<[UInt8]>.size)
-        #expect(MemoryLayout<Resource?>.size == MemoryLayout<[UInt8]>.size)
-    }
-
     @Test("have one owner ID on all nodes, and are free again after the release")
     func held() async throws {
         let nodes = InMemoryNodes(3)

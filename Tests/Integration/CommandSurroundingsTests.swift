@@ -241,8 +241,9 @@ struct CommandSurroundingsTests {
         let script = #"n=$1; shift; ulimit -n "$n"; exec "$@""#
         let outcome = try await Programs.run(
             ["bash", "-c", script, "bash", "\(limit)"] + words(cluster, ["--wait", "100ms", "r", "--", "true"]))
-        // If the loader cannot open a library, the program ends before it begins.
-        guard outcome.lines.first?.contains("shared libraries") != true else { return }
+        if outcome.lines.first?.contains("shared libraries") == true {
+            try Test.cancel("the loader needs more descriptors")
+        }
         #expect([.exited(0), .exited(69), .exited(71)].contains(outcome.status), "\(outcome.lines)")
         if outcome.status != .exited(0) {
             #expect(outcome.lines.first?.contains("Too many open files") == true, "\(outcome.lines)")
@@ -260,7 +261,7 @@ struct CommandSurroundingsTests {
         let prefix = ["setpriv", "--reuid", user, "--regid", user, "--clear-groups"]
         // That user may have no access to the build, as in /root. `setpriv` itself still has it, so `prlimit` must try.
         guard try await Programs.run(prefix + ["prlimit", Programs.redlock, "version"]).status == .exited(0) else {
-            return
+            try Test.cancel("other users have no access to the build")
         }
         for subject in [
             words(cluster, ["--wait", "100ms", "r", "--", "true"]),
@@ -283,7 +284,9 @@ struct CommandSurroundingsTests {
         let script = #"mount --make-rprivate / && umount -l /proc && mount -t tmpfs none /dev && exec "$@""#
         let prefix = ["unshare", "--mount", "sh", "-c", script, "sh"]
         // Skip the test if this system cannot create such a namespace.
-        guard try await Programs.run(prefix + ["true"]).status == .exited(0) else { return }
+        guard try await Programs.run(prefix + ["true"]).status == .exited(0) else {
+            try Test.cancel("no namespace can be made")
+        }
         let outcome = try await Programs.run(
             prefix + ["env", "-i"] + words(cluster, ["r", "--", "sh", "-c", "echo $REDLOCK_RESOURCE; exit 4"]))
         #expect(outcome.lines == ["r"])
@@ -296,7 +299,9 @@ struct CommandSurroundingsTests {
     func processOne() async throws {
         let cluster = try await startCluster(nodes: 1)
         let prefix = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
-        guard try await Programs.run(prefix + ["true"]).status == .exited(0) else { return }
+        guard try await Programs.run(prefix + ["true"]).status == .exited(0) else {
+            try Test.cancel("no namespace can be made")
+        }
         // An orphan that ends stays a zombie until process 1 collects its status.
         let script = """
             for i in 1 2 3 4; do (sleep 0.01 &); done

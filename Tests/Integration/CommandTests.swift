@@ -32,7 +32,10 @@ struct CommandTests {
         let cluster = try await startCluster(nodes: 1)
         let missing = try await run(cluster, "r", "--", "no-such-command-here")
         #expect(missing.status == .exited(127))
-        #expect(missing.lines == ["redlock: no-such-command-here was not found"])
+        #expect(
+            missing.lines == [
+                "redlock: no-such-command-here was not found; if it exists, check its interpreter (the #! line)"
+            ])
         #expect(try await run(cluster, "r", "--", "/").status == .exited(126))
         #expect(!cluster.hasKey("r"))
     }

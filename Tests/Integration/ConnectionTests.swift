@@ -84,7 +84,10 @@ struct ConnectionTests {
         let redlock = try Redlock.patient(["redis://127.0.0.1:\(port)/3"])
         let lease = try await redlock.acquire("resource", ttl: .seconds(30))
         #expect(cluster.nodes[0].command("EXISTS", "resource") == .integer(0))
-        guard case .string(let keys) = cluster.nodes[0].command("INFO", "keyspace") else { return }
+        guard case .string(let keys) = cluster.nodes[0].command("INFO", "keyspace") else {
+            Issue.record("the server does not answer INFO")
+            return
+        }
         #expect(keys.contains("db3:keys=1"))
         await lease.release()
         await redlock.shutdown()

@@ -1,5 +1,6 @@
 import RedlockHost
 import RedlockPlatform
+import RedlockServers
 import RedlockTestSupport
 import Testing
 

@@ -168,7 +168,13 @@ struct OperatorTests {
     @Test("extend does not call a lease over that a node which is away may still guard")
     func extend() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let extend = "$R extend --quarantine off --node-timeout 10s redlock1.\(token).60000.-.72"
+        let (redlock, _) = try Redlock.observed(cluster.urls) { _ in }
+        let lease = try await redlock.acquire("r", ttl: .seconds(60))
+        let ticket = LeaseTicket(lease).description
+        let token = String(ticket.split(separator: ".")[1])
+        await lease.release()
+        await redlock.shutdown()
+        let extend = "$R extend --quarantine off --node-timeout 10s \(ticket)"
         cluster.nodes[0].kill()
         try await cluster.expect(extend, exits: 76)
         cluster.nodes[1].command("SET", "r", token, "PX", "60000")

@@ -224,8 +224,8 @@ struct PermitTests {
 
 extension Redlock {
     fileprivate func acquirePermit(_ name: Resource, of count: Int) async throws -> Lease {
-        var wait = wait(upTo: .zero)
-        return try await acquire(name, .permit(of: count), ttl: .seconds(60), &wait, renewal: .off)
+        let deadline = self.deadline(after: .zero)
+        return try await acquire(name, .permit(of: count), ttl: .seconds(60), until: deadline, renewal: .off)
     }
 }
 

@@ -50,8 +50,8 @@ struct StatusTests {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.patient(), try nodes.patient())
         func read(_ redlock: Redlock) async throws -> Lease {
-            var wait = redlock.wait(upTo: .seconds(60))
-            return try await redlock.acquire("r", .shared, ttl: .seconds(60), &wait, renewal: .off)
+            let deadline = redlock.deadline(after: .seconds(60))
+            return try await redlock.acquire("r", .shared, ttl: .seconds(60), until: deadline, renewal: .off)
         }
         let (first, second) = (try await read(one), try await read(other))
         try await eventually("both are known") { try await one.status(of: "r").holders.count == 2 }
@@ -127,7 +127,10 @@ struct StatusTests {
         #expect(status.state == .held)
         #expect(status.waiting == 0)
         await redlock.shutdown()
-        guard case .string(let commands) = node.command("INFO", "commandstats") else { return }
+        guard case .string(let commands) = node.command("INFO", "commandstats") else {
+            Issue.record("the server does not answer INFO")
+            return
+        }
         for command in ["set", "eval", "evalsha", "del", "pexpire", "publish"] {
             #expect(
                 !commands.contains("cmdstat_\(command):") || commands.contains("cmdstat_\(command):calls=0,"),

@@ -61,9 +61,9 @@ struct TLSTests {
         let plain = try await Self.outage("redis://127.0.0.1:\(port)", scene.tls)
         #expect(plain.contains("if it expects TLS, write rediss://"))
         // The right name, given apart from the address.
-        var named = scene.tls
-        named.serverName = "redis.example.com"
-        let (redlock, events) = try Redlock.observed(["rediss://127.0.0.1:\(port)"]) { $0.tls = named }
+        let (redlock, events) = try Redlock.observed(["rediss://127.0.0.1:\(port)?name=redis.example.com"]) {
+            $0.tls = scene.tls
+        }
         await events.nodesConnected(1)
         await redlock.shutdown()
     }
@@ -188,7 +188,6 @@ struct TLSTests {
         #expect(try error { $0.authorities = "/nowhere.pem" }.contains("/nowhere.pem"))
         #expect(try error { ($0.certificate, $0.key) = ("/a.pem", "/b.pem") }.contains("/a.pem"))
         #expect(try error { $0.certificate = "/a.pem" }.contains("or neither"))
-        #expect(try error { $0.serverName = "a\0b" }.isEmpty == false)
     }
 }
 #else

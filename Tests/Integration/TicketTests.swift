@@ -39,15 +39,16 @@ struct TicketTests {
     @Test("a ticket is one word, and other words are no tickets")
     func text() throws {
         let token = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b"
-        let word = "redlock1.\(token).10000.42.612f62"
+        let word = "redlock1.\(token).10000.42.612f62..1"
         let ticket = try #require(LeaseTicket(word))
         #expect(ticket.resource == "a/b" && ticket.ttl == .seconds(10) && ticket.fencingToken == 42)
         #expect(ticket.description == word)
-        #expect(LeaseTicket("redlock1.\(token).10000.-.61")?.fencingToken == nil)
+        #expect(LeaseTicket("redlock1.\(token).10000.-.61..1")?.fencingToken == nil)
         for bad in [
-            "", "x", "redlock2.\(token).10000.-.61", "redlock1.\(token).0.-.61", "redlock1.\(token).10000.0.61",
-            "redlock1.\(token).10000.-.", "redlock1.\(token).10000.-.6", "redlock1.\(token).10000.-.zz",
-            "redlock1.\(token.dropLast()).10000.-.61", word + "\n", word + ".61",
+            "", "x", "redlock2.\(token).10000.-.61..1", "redlock1.\(token).0.-.61..1",
+            "redlock1.\(token).10000.0.61..1",
+            "redlock1.\(token).10000.-...1", "redlock1.\(token).10000.-.6..1", "redlock1.\(token).10000.-.zz..1",
+            "redlock1.\(token.dropLast()).10000.-.61..1", word + "\n", word + ".61",
         ] { #expect(LeaseTicket(bad) == nil, "\(bad)") }
     }
 

@@ -1,6 +1,7 @@
 import Redlock
 import RedlockHost
 import RedlockPlatform
+import RedlockServers
 import Synchronization
 
 /// A separate process that takes locks on command, for integration tests with several processes and with processes that

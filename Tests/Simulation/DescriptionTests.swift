@@ -1,5 +1,6 @@
 import RedlockHost
 import RedlockJSON
+import RedlockServers
 import Testing
 
 @testable import RedlockSimulation

@@ -1,4 +1,5 @@
 import RedlockHost
+import RedlockServers
 import Testing
 
 @Suite("Experiments")

@@ -1,5 +1,6 @@
 import RedlockHost
 import RedlockPlatform
+import RedlockServers
 import Testing
 
 @testable import RedlockSimulation

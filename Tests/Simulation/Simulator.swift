@@ -1,5 +1,6 @@
 import RedlockHost
 import RedlockJSON
+import RedlockServers
 import RedlockTestSupport
 import Testing
 

@@ -100,5 +100,5 @@ package enum Sockets {
         return errno == EAGAIN || errno == EINTR || errno == ENOTCONN ? 0 : nil
     }
 
-    static var lastError: String { unsafe String(cString: strerror(errno)) }
+    static var lastError: String { describeError(errno) }
 }

@@ -10,7 +10,7 @@ struct Template: Sendable {
 
     /// Making a template takes seconds. So processes share them in the folder that REDLOCK_TEMPLATES names, if it is set.
     init(_ name: String, make: () throws -> any LocalSQLServer) throws {
-        guard let folder = unsafe getenv("REDLOCK_TEMPLATES").map({ unsafe String(cString: $0) }) else {
+        guard let folder = environmentVariable("REDLOCK_TEMPLATES") else {
             let server = try make()
             data = server.data
             self.server = server

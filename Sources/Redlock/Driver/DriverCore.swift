@@ -5,7 +5,7 @@ internal import RedlockIO
 struct DriverCore {
     var engine: Engine
     private var wallClock: WallClockBesideBoot
-    private var generator: any RandomNumberGenerator = RandomBytes()
+    private var generator: any RandomNumberGenerator = SystemRandomNumberGenerator()
     /// Inputs that the engine has not handled yet, in order.
     private(set) var waiting: [Input] = []
     private var isHandling = false

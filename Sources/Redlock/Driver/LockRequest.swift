@@ -7,14 +7,12 @@ struct Granted: Sendable {
     /// Zero for none.
     let fencingToken: Int64
     let lock: LockID
-    let attempts: UInt32
     let mode: Mode
 
     init(_ lock: LockID, grant: Grant, state: LeaseState) {
         self.lock = lock
         self.state = state
         fencingToken = grant.fencingToken ?? 0
-        attempts = UInt32(grant.attempts)
         mode = grant.mode
     }
 }
@@ -53,14 +51,14 @@ extension LockRequest {
         driver.post(.cancel(self))
     }
 
-    /// Returns the lease of a finished request, and the number of attempts that it took. Call it exactly once, because only a
+    /// Returns the lease of a finished request. Call it exactly once, because only a
     /// lease releases its lock.
     func takeLease<Held: Lease>(
         _ type: Held.Type, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, driver: Driver
-    ) throws(RedlockError) -> (lease: Held, attempts: Int) {
+    ) throws(RedlockError) -> Held {
         driver.callerContinues()
         let granted = try state.withLock { $0.outcome.take() }.get()
-        return (Held(granted, of: resource, ttl: ttl, from: redlock, driver: driver), Int(granted.attempts))
+        return Held(granted, of: resource, ttl: ttl, from: redlock, driver: driver)
     }
 }
 

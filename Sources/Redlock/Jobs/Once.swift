@@ -37,8 +37,8 @@ extension Redlock {
     ) async throws -> Value? {
         var request = try JobRequest(
             resource.lockResource, run: run, ttl: ttl, memory: memory, policy: policy, configuration: configuration)
-        var wait = self.wait(upTo: wait)
-        switch try await beginRun(&request, kind: kind, wait: &wait) {
+        let deadline = self.deadline(after: wait)
+        switch try await beginRun(&request, kind: kind, until: deadline) {
         case .begun(let attempt, let holder):
             return try await work(on: attempt, as: holder, timeLimit: policy.timeLimit, isolation: isolation, body)
                 .result.get()

@@ -15,7 +15,7 @@ extension Redlock {
     /// Waits for the job's lock and for the pause after a failure, and begins an attempt if one is due.
     ///
     /// It looks for a stored success first, so that a run which is done does not wait for the lock.
-    package func beginRun<Held>(_ request: inout JobRequest, kind: LockKind<Held>, wait: inout Wait) async throws
+    package func beginRun<Held>(_ request: inout JobRequest, kind: LockKind<Held>, until deadline: Instant) async throws
         -> RunStart<Held>
     {
         guard kind.isExclusive else {
@@ -24,7 +24,7 @@ extension Redlock {
         }
         while await !hasSucceeded(request) {
             do {
-                let start: RunStart<Held> = try await decideUnderLock(&request, wait: &wait)
+                let start: RunStart<Held> = try await decideUnderLock(&request, until: deadline)
                 guard case .declined(.pausing(let milliseconds)) = start else { return start }
                 var event = Event(kind: .runDelayed)
                 event.resource = request.resource
@@ -39,10 +39,12 @@ extension Redlock {
         return .declined(.done)
     }
 
-    private func decideUnderLock<Held>(_ request: inout JobRequest, wait: inout Wait) async throws -> RunStart<Held> {
+    private func decideUnderLock<Held>(_ request: inout JobRequest, until deadline: Instant) async throws -> RunStart<
+        Held
+    > {
         while true {
             let lease = try await acquire(
-                request.resource, LockKind<Held>.job, ttl: request.ttl, &wait, renewal: .scoped)
+                request.resource, LockKind<Held>.job, ttl: request.ttl, until: deadline, renewal: .scoped)
             let now = driver.clock.wallMilliseconds
             request.moveOnIfSuperseded(at: now)
             var holder = JobHolder(lease, for: request, at: now)
@@ -53,7 +55,7 @@ extension Redlock {
             }
             if case .declined = start { await lease.release() }
             if let start { return start }
-            try await giveUp(lease, wait: &wait)
+            try await giveUp(lease, until: deadline)
         }
     }
 

@@ -57,9 +57,9 @@ extension Redlock {
         _ request: inout JobRequest, kind: LockKind<Held>, isolation: isolated (any Actor)?,
         _ body: (JobRun<Held>) async throws -> Void
     ) async throws -> Bool {
-        var wait = Wait.endless
         do {
-            guard case .begun(let attempt, let holder) = try await beginRun(&request, kind: kind, wait: &wait) else {
+            guard case .begun(let attempt, let holder) = try await beginRun(&request, kind: kind, until: .distantFuture)
+            else {
                 return true
             }
             let end = await work(on: attempt, as: holder, timeLimit: request.timeLimit, isolation: isolation) { run in

@@ -17,15 +17,15 @@ package struct TimeZoneRules: Sendable {
     /// - Parameter given: Nil for the zone that cron would use.
     /// - Throws: ``RedlockError`` with the code `invalidArgument` if there is no such zone.
     init(named given: String?) throws(RedlockError) {
-        let cronZone = Self.variable("CRON_TZ").flatMap { $0.isEmpty ? nil : $0 }
-        guard let zone = (given ?? cronZone ?? Self.variable("TZ"))?.trimmingPrefix(":") else {
+        let cronZone = environmentVariable("CRON_TZ").flatMap { $0.isEmpty ? nil : $0 }
+        guard let zone = (given ?? cronZone ?? environmentVariable("TZ"))?.trimmingPrefix(":") else {
             // A machine without the file is in UTC.
             name = "of this machine"
             _ = load("/etc/localtime")
             return
         }
         name = zone.isEmpty ? "UTC" : String(zone)
-        let folder = Self.variable("TZDIR") ?? "/usr/share/zoneinfo"
+        let folder = environmentVariable("TZDIR") ?? "/usr/share/zoneinfo"
         if ["UTC", "Etc/UTC"].contains(name) || load(name.hasPrefix("/") ? name : "\(folder)/\(name)") { return }
         // To POSIX, UTC+2 is west of Greenwich. Whoever passes that as an argument means the opposite.
         let isMisleading = given != nil && ["UTC", "GMT"].contains(zone.prefix(3))
@@ -80,7 +80,6 @@ package struct TimeZoneRules: Sendable {
         return [(.min, offsets[0])] + zip(times, types).map { ($0, offsets[$1]) }
     }
 
-    private static func variable(_ name: String) -> String? { unsafe getenv(name).map { unsafe String(cString: $0) } }
 }
 
 extension ArraySlice<UInt8> {

@@ -1,12 +1,13 @@
 import RedlockHost
 import RedlockPlatform
+import RedlockServers
 import RedlockTestSupport
 import Testing
 
 /// The programs that this package builds.
 enum Programs {
     /// REDLOCK_PROGRAM names another build of it, such as the optimised one.
-    static let redlock = unsafe getenv("REDLOCK_PROGRAM").map { unsafe String(cString: $0) } ?? "\(buildFolder)/redlock"
+    static let redlock = environmentVariable("REDLOCK_PROGRAM") ?? "\(buildFolder)/redlock"
     static let bench = "\(buildFolder)/redlock-bench"
 
     /// Compiles a file of Tests/Shims into the build folder, and returns the path to preload.

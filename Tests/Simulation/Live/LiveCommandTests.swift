@@ -1,6 +1,7 @@
 import RedlockHost
 import RedlockJSON
 import RedlockPlatform
+import RedlockServers
 import RedlockTestSupport
 import Testing
 

@@ -1,4 +1,5 @@
 import RedlockHost
+import RedlockServers
 import RedlockSimulation
 import RedlockTestSupport
 import Testing

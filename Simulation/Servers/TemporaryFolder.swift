@@ -1,3 +1,4 @@
+internal import RedlockHost
 internal import RedlockPlatform
 
 /// A temporary folder. It is deleted with its content when its owner is released.
@@ -10,7 +11,7 @@ package final class TemporaryFolder: Sendable {
 
     package init() throws(Failure) {
         guard let path = Folder.makeTemporary("redlock", in: "/tmp") else {
-            throw Failure(description: "no folder in /tmp can be made: \(unsafe String(cString: strerror(errno)))")
+            throw Failure(description: "no folder in /tmp can be made: \(describeError(errno))")
         }
         self.path = path
     }
