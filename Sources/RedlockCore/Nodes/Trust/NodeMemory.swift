@@ -77,8 +77,12 @@ struct NodeMemory: Sendable {
         guard context.parameters.quarantines else { return nil }
 
         guard let (record, age) = facts.validRecord(context.policy) else {
-            let cause = isNew ? facts.causeOfLoss(wasKnown: before != nil) : loss.cause
-            if isNew || writeError != nil { noticeLoss(cause, askedAt: askedAt, at: context.now) }
+            let cause = facts.causeOfLoss(wasKnown: before != nil)
+            // An operator can mark a restore before this client has stored its record. That mark must not be overwritten.
+            let isNewLoss = isNew || (cause == .restored && loss.cause != .restored)
+            if isNewLoss || writeError != nil {
+                noticeLoss(isNewLoss ? cause : loss.cause, askedAt: askedAt, at: context.now)
+            }
             return facts.clock.map {
                 NodeRecord(incarnation: facts.incarnation, id: 0, cause: loss.cause, noticedAt: $0)
             }

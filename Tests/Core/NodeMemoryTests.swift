@@ -1,0 +1,39 @@
+import Testing
+
+@testable import RedlockCore
+
+@Suite("What a client concludes from a node's record")
+struct NodeMemoryTests {
+    private let policy = Policy(Parameters(nodes: 1))
+    private let start = Instant(nanoseconds: 0) + .seconds(1_000)
+
+    /// Shows the client a server whose clock reads 1,000 s. Returns the record that the client wants to store.
+    @discardableResult
+    private func show(
+        _ server: String, record: String?, to memory: inout NodeMemory, lastContact: Instant = .distantPast
+    ) -> NodeRecord? {
+        let facts = NodeFacts(name: server, incarnation: server, clock: .seconds(1_000), record: record)
+        return memory.observe(
+            facts, isHandshake: true, askedAt: start, lastContact: lastContact, at: Context(now: start, policy: policy))
+    }
+
+    private func record(of server: String, age: Nanoseconds) -> String {
+        NodeRecord(incarnation: server, id: 1, cause: .firstUse, noticedAt: .seconds(1_000) - age).description
+    }
+
+    @Test("The mark of a restore counts, even if the client has just noticed the loss by itself")
+    func markAfterLoss() {
+        var memory = NodeMemory()
+        show("a", record: record(of: "a", age: .seconds(100)), to: &memory)
+        let causes = [nil, "restored"].map { show("a", record: $0, to: &memory)?.cause }
+        #expect(causes == [.lostData, .restored])
+    }
+
+    @Test("An address that moves to a recently started server gets a whole quarantine")
+    func moveToNewServer() {
+        var memory = NodeMemory()
+        show("a", record: record(of: "a", age: .seconds(100)), to: &memory)
+        show("b", record: record(of: "b", age: .seconds(2)), to: &memory, lastContact: start - .seconds(1))
+        #expect(memory.quarantine(for: .job, policy: policy).until == start + .seconds(36))
+    }
+}
