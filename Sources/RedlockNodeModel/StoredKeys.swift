@@ -311,7 +311,7 @@ extension StoredKeys {
         case .release(.nothing): script = isShared ? .releaseShared : .release
         default: return true
         }
-        if command.scriptMode == .source { scripts.insert(script) }
+        if command.scriptMode != .digest { scripts.insert(script) }
         return !hasScripts || scripts.contains(script)
     }
 

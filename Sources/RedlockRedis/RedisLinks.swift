@@ -24,6 +24,7 @@ package final class RedisLinks: NodeLinks {
     private let purpose: Purpose
     private let checksRecord: Bool
     private var outbox: Outbox
+    private var scripts = ScriptCache()
     /// The nodes that do not share the bytes of the outbox, because their keys have a hash tag.
     private var clusters = NodeSet()
     /// The nodes with bytes that were written past the outbox.
@@ -69,7 +70,10 @@ package final class RedisLinks: NodeLinks {
                 }, onFailedBatch: { [self] in outbox.refusingBatches.insert(node) }, handler: handler)
         }
         nodes[node].link = link
-        link.open(handler)
+        link.open { [self] event in
+            scripts.observe(event, of: node)
+            handler(event)
+        }
     }
 
     package func disconnect(_ node: Int, discardUnsent: Bool) {
@@ -115,6 +119,7 @@ package final class RedisLinks: NodeLinks {
     // MARK: Sending
 
     package func send(_ command: Command, to targets: NodeSet) {
+        let command = scripts.prepare(command, for: targets)
         outbox.add(command, for: targets.subtracting(clusters))
         for node in targets.intersection(clusters) {
             nodes[node].link?.connection?.take(command)

@@ -135,21 +135,6 @@ import Testing
         }
     }
 
-    @Test("A node that has lost its scripts gets the source again", arguments: [Mode.exclusive, .shared])
-    func lostScripts(mode: Mode) throws {
-        try play(nodes: 1) { script in
-            var nodes = script.engine.nodes
-            var batch = Batch(context: script.context)
-            var spellings = [0, 1].map { _ in nodes.scriptMode(ofAcquireFor: mode, on: NodeSet(0), at: script.now) }
-            nodes.broadcast(Command(asking: .key), to: NodeSet(0), purpose: .none, into: &batch)
-            _ = nodes.match(
-                .error("NOSCRIPT"), of: 0, on: try #require(script.connection(0)), isWanted: { _ in false },
-                into: &batch)
-            spellings.append(nodes.scriptMode(ofAcquireFor: mode, on: NodeSet(0), at: script.now))
-            #expect(spellings == [.source, .digest, .source])
-        }
-    }
-
     @Test("A raise is wanted only for the last round of the attempt under way")
     func wantedRaise() {
         play(nodes: 1) { script in

@@ -15,6 +15,8 @@ package struct Command: Hashable, Sendable {
     package enum ScriptMode: Hashable, Sendable {
         case digest
         case source
+        /// For an acquire that cannot wait to be sent again: the link sends the source unless the server has it.
+        case loaded
     }
 
     package var operation: Operation

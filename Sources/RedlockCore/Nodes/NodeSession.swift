@@ -130,7 +130,7 @@ extension NodeSession {
     mutating func resend(_ pending: PendingCommand, isLate: Bool, at context: borrowing Context) -> Command? {
         precondition(dialer.isReady, "a command is repeated on its own connection")
         var command = pending.command
-        guard command.scriptMode == .digest else { return nil }
+        guard command.scriptMode != .source else { return nil }
         command.scriptMode = .source
         let broadcast = isLate ? nil : pending.broadcast
         inFlight.append(
@@ -281,7 +281,7 @@ extension NodeSession {
     }
 
     private mutating func beginSample(at context: borrowing Context, deadline: Instant = .distantFuture) -> Command {
-        trust.clock.began(at: context.now)
+        trust.clock.recordSampleSent(at: context.now)
         return track(Command(asking: .clock), at: context, deadline: deadline)
     }
 

@@ -33,8 +33,6 @@ struct Nodes: Sendable {
     private var subscriptions: Subscriptions
     /// Nodes that were reported because they deny notifications.
     private var denying = NodeSet()
-    /// The nodes that got the source of a script that acquires, on their present connection: for shared holders, and for other locks.
-    private var haveSource = (sharedHolders: NodeSet(), locks: NodeSet())
     /// A node may accept a connection, and still deny the acquires on it.
     private var connectionDenials: Denials
     private var acquireDenials: Denials
@@ -316,24 +314,6 @@ extension Nodes {
         return (asked, failed)
     }
 
-    /// How to send an acquire that joins a wait queue: as source the first time on a connection. If a node does not know the script,
-    /// the others may refuse the attempt before it is sent again. Then the request would have no entry there.
-    mutating func scriptMode(ofAcquireFor mode: Mode, on targets: NodeSet, at now: Instant) -> Command.ScriptMode {
-        let known = mode.hasSharedHolders ? haveSource.sharedHolders : haveSource.locks
-        let new = targets.subtracting(known).filter { isUsable($0, at: now) }
-        if mode.hasSharedHolders {
-            haveSource.sharedHolders = known.union(new)
-        } else {
-            haveSource.locks = known.union(new)
-        }
-        return new.isEmpty ? .digest : .source
-    }
-
-    private mutating func forgetScripts(of node: Int) {
-        haveSource.sharedHolders.remove(node)
-        haveSource.locks.remove(node)
-    }
-
     /// Matches an answer with the oldest command in flight. Returns nil if it concerns no other part.
     ///
     /// - Parameter isWanted: Whether a command that has to be sent again is still of use. If not, it could come after its own
@@ -355,12 +335,11 @@ extension Nodes {
             batch.report(.answersAgain(node: node))
             post(.availabilityChanged, of: node)
         }
-        if answer.errorKind == .unknownScript {
-            if isWanted(sent.purpose), let again = sessions[node].resend(sent, isLate: isLate, at: batch.context) {
-                batch.directives.append(.send(again, to: node))
-                return nil
-            }
-            forgetScripts(of: node)
+        if answer.errorKind == .unknownScript, isWanted(sent.purpose),
+            let again = sessions[node].resend(sent, isLate: isLate, at: batch.context)
+        {
+            batch.directives.append(.send(again, to: node))
+            return nil
         }
         if !isLate { batch.endPart(of: sent.broadcast, on: node) }
         guard !learn(from: answer, to: sent, of: node, isWanted: isWanted, into: &batch) else { return nil }
@@ -475,7 +454,6 @@ extension Nodes {
                 return disconnect(node, reason: reason, kind: .denied, into: &batch)
             }
             sessions.identify(node, as: facts.name, into: &batch)
-            forgetScripts(of: node)
             connectionDenials.recordAcceptance(by: node)
             batch.report(.connected(node: node))
             post(.availabilityChanged, of: node)

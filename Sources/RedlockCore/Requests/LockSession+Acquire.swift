@@ -14,12 +14,10 @@ extension LockSession {
         refusals.beginAttempt(isExplained: how != .plain)
         var command = command(.acquire(milliseconds: request.ttl.millisecondsRoundedUp, how))
         command.entry = queue?.entry
-        // Nodes that may lack the script get its text, so that the entry is made at once. Not so on an uncontended first attempt,
-        // which would then overtake a release that has to be sent again.
-        if queue?.hasEntries == true, machine.attempt.number > 1 || effects.nodes.wantsSubscriptions {
-            command.scriptMode = effects.nodes.scriptMode(
-                ofAcquireFor: command.mode, on: effects.nodes.all, at: effects.now)
-        }
+        // An attempt may be refused before a command is sent again, and would then lack its queue entry on that node. An uncontended
+        // first attempt does not load its script, because it would overtake a release that has to be sent again.
+        let isContended = machine.attempt.number > 1 || effects.nodes.wantsSubscriptions
+        if queue?.hasEntries == true, isContended { command.scriptMode = .loaded }
         return askAllNodes(command, effects: &effects)
     }
 

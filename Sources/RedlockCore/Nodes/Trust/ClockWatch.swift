@@ -32,7 +32,7 @@ struct ClockWatch: Sendable {
 
     var due: Instant { lastSample.map { $0 + Self.interval } ?? Instant(nanoseconds: Int64.min / 2) }
 
-    mutating func began(at now: Instant) {
+    mutating func recordSampleSent(at now: Instant) {
         lastSample = now
     }
 
@@ -54,9 +54,9 @@ struct ClockWatch: Sendable {
         let latest = Bounds(
             least: adjustedOffset(wall, at: now, policy: context.policy),
             most: adjustedOffset(wall, at: sentAt, policy: context.policy))
-        let longest = context.policy.times.recovery
+        let recoveryTime = context.policy.times.recovery
         // All keys from before the last rise are over.
-        if let rise, rise.at + longest <= now {
+        if let rise, rise.at + recoveryTime <= now {
             lowest = rise.lowest
             self.rise = nil
         }
@@ -68,14 +68,14 @@ struct ClockWatch: Sendable {
         let gained = Nanoseconds(latest.least - kept.most)
         let lasting = Rules.clockQuarantine(
             gainedAtLeast: gained, atMost: Nanoseconds(latest.most - kept.least),
-            partsPerMillion: context.parameters.driftPartsPerMillion, recovery: longest)
+            partsPerMillion: context.parameters.driftPartsPerMillion, recovery: recoveryTime)
         guard let lasting else {
             rise = nil
             return nil
         }
         let rise = updatedRise(with: latest, at: context)
         self.rise = rise
-        return Jump(by: gained, lasting: min(lasting, rise.at + longest - now))
+        return Jump(by: gained, lasting: min(lasting, rise.at + recoveryTime - now))
     }
 
     /// The samples after a jump show the same jump. The offset has risen again only if a sample is higher than those.
@@ -148,11 +148,11 @@ extension Rules {
     package static func clockQuarantine(
         gainedAtLeast least: Nanoseconds, atMost most: Nanoseconds, partsPerMillion: Int64, recovery: Nanoseconds
     ) -> Nanoseconds? {
-        let grain = drift(of: .zero, partsPerMillion: partsPerMillion)
-        guard least > grain else { return nil }
-        let beyond = most - grain
+        let granularity = drift(of: .zero, partsPerMillion: partsPerMillion)
+        guard least > granularity else { return nil }
+        let beyond = most - granularity
         let driftOfLongest = drift(of: recovery, partsPerMillion: partsPerMillion)
-        guard beyond < driftOfLongest - grain else { return recovery }
+        guard beyond < driftOfLongest - granularity else { return recovery }
         let length = beyond * 1_000 / clockGain(partsPerMillion: partsPerMillion) * 1_000 + driftOfLongest
         return min(length, recovery)
     }

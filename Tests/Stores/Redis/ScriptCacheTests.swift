@@ -1,0 +1,26 @@
+import RedlockCore
+import RedlockIO
+import Testing
+
+@testable import RedlockRedis
+
+@Suite struct ScriptCacheTests {
+    @Test("A node gets a script once, and again after it has refused one or its connection has ended")
+    func source() {
+        var cache = ScriptCache()
+        func send(_ mode: Mode = .exclusive, to node: Int = 0) -> Command.ScriptMode {
+            var command = Command(
+                .verb(.acquire(milliseconds: 1, .contended)), key: [1], ownerID: OwnerID(number: 1), mode: mode)
+            command.scriptMode = .loaded
+            return cache.prepare(command, for: NodeSet(node)).scriptMode
+        }
+        let first = [send(), send(), send(.shared), send(to: 1)]
+        #expect(first == [.source, .digest, .source, .source])
+        cache.observe(.answers([.granted]), of: 1)
+        for event in [LinkEvent.answers([.failed(.unknownScript, "")]), .closed(reason: "", kind: .unreachable)] {
+            cache.observe(event, of: 0)
+            let later = [send(), send(), send(to: 1)]
+            #expect(later == [.source, .digest, .digest])
+        }
+    }
+}
