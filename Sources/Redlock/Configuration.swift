@@ -137,8 +137,8 @@ extension Redlock {
         ///
         /// It is called once a minute for each node, and with each reconnect, which tries the last result first.
         /// A connection to Redis then signs in again, and
-        /// other stores keep their sessions. A node that is down is dialled up to twice a second, so keep a token for as long as
-        /// it is valid. If the closure throws, the connection fails with the error's text. After a minute its task is cancelled.
+        /// other stores keep their sessions. A node that is down is dialled several times in the first second, and then up to twice a second, so keep a token for as long as
+        /// it is valid. If the closure throws, its last result stays in use; without one, the connection fails with the error's text. After a minute its task is cancelled.
         public var credentials: (@Sendable (_ node: String) async throws -> Credentials?)?
 
         package private(set) var observers: [@Sendable (Event) -> Void] = []

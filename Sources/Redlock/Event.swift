@@ -39,13 +39,9 @@ extension Redlock {
             /// A node that did not have the lease's key has it now. ``Event/node`` is its endpoint.
             public static let repaired = Kind(rawValue: "repaired")
             /// A loss has become likely. The lease is still valid for ``Event/remaining``. Reported once for each of
-            /// two reasons:
-            ///
-            /// - Renewals fail.
-            /// - Exactly a quorum of nodes has the key, though there are more nodes, and repair has not changed that
-            ///   in a fifth of the TTL (in up to two fifths if the node timeout is more than a tenth of the TTL).
+            /// the reasons that ``Lease/isAtRisk`` lists.
             public static let atRisk = Kind(rawValue: "atRisk")
-            /// The lease is no longer at risk: it was renewed, and more than a quorum of nodes has its key.
+            /// The lease is no longer at risk: renewals succeed, and more than a quorum of nodes, or all, have its key.
             public static let recovered = Kind(rawValue: "recovered")
             /// The lease is lost, and its holder knows it. Its validity ends in ``Event/remaining``. A shutdown or a hand-over is no loss.
             public static let lost = Kind(rawValue: "lost")
@@ -113,7 +109,7 @@ extension Redlock {
         public let kind: Kind
         /// The resource; nil except in events about a lock.
         public var resource: Resource?
-        /// The number of the request, counted from 1 for each ``Redlock``; 0 except in events about a lock. All events of one
+        /// The number of the request, counted from 1 for each partition of a ``Redlock``; 0 except in events about a lock. All events of one
         /// request, and of the lease that it becomes, have the same number.
         public var request = 0
         /// The ``Lease/id`` in events about a lease, from `acquired` on. `redlock status` prints it too.

@@ -15,7 +15,7 @@ extension Redlock {
         public func makeAsyncIterator() -> AsyncStream<Event>.Iterator { stream.makeAsyncIterator() }
     }
 
-    /// Returns the events from now on. If it is called before the first request for a lock, it also has those since the start.
+    /// Returns the events from now on. If it is called before the first request for a lock, it also has the first 256 since the start.
     ///
     /// ```swift
     /// for await event in redlock.events() where event.kind != .vote { print(event) }

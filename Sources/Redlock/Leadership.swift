@@ -32,7 +32,7 @@ extension Redlock {
     ///
     /// - Parameters:
     ///   - resource: What the leader does, as the name of a lock.
-    ///   - ttl: How long nobody leads after the leader's machine dies: 10 ms to 24 hours. Default 30 s.
+    ///   - ttl: How long nobody leads after the leader's machine dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
     ///   - pause: How long this process stands back after each of its terms, so that another can lead. Zero to 366 days;
     ///     default 1 s. A random time of up to half of it is added.
     ///   - isolation: The actor that `body` runs on. Default: the caller's.

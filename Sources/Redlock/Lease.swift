@@ -4,7 +4,7 @@ internal import RedlockPlatform
 
 /// A lock that is held until it is released or its validity ends.
 ///
-/// If the last reference goes away without ``release()``, the lease is no longer renewed. Its lock then lasts until the end of its TTL,
+/// If the last reference goes away without ``release()``, the lease is no longer renewed. Its lock then lasts for its TTL or a longer minimum hold,
 /// and the event ``Redlock/Event/Kind/dropped`` says so.
 public class Lease: @unchecked Sendable {
     /// What is locked.
@@ -73,7 +73,7 @@ extension Lease {
             })
     }
 
-    /// Whether the lease is valid now: it is not over, not released, and not reported lost.
+    /// Whether the lease is valid now: it is not over, not released, and its holder has not been told to stop (``loss``).
     ///
     /// If the wall clock of this machine gains on its boot clock by more than the remaining validity, the machine may
     /// have been stopped, as a virtual machine can be. The lease is then extended at once. It is not valid again
@@ -87,8 +87,9 @@ extension Lease {
         return state.withLock { now < $0.validUntil && $0.loss == nil && !$0.releaseBegun && !$0.needsCheck }
     }
 
-    /// Whether the lease is valid, but its loss has become likely. It is at risk in three cases:
+    /// Whether the lease is valid, but its loss has become likely. It is at risk in four cases:
     ///
+    /// - This machine's wall clock has gained on its boot clock; see ``isValid``.
     /// - A renewal failed.
     /// - Half of the TTL has passed without the renewal that was due.
     /// - No spare node is left: exactly a quorum of nodes has the key, and repair has not changed that in a fifth of
@@ -208,7 +209,7 @@ extension Lease {
     ///
     /// If the release has to leave the rest of a minimum hold, it is repeated until a quorum has that, for one TTL at most.
     ///
-    /// - Returns: Whether the lock was held until now. If not, another client may have had it meanwhile, and ``loss`` says why.
+    /// - Returns: Whether the lock was held until now, and its holder was not told to stop. If not, ``loss`` says why.
     @discardableResult
     public func release() async -> Bool {
         let lapse = isValid || state.releaseBegun ? nil : await lossOrLapse()

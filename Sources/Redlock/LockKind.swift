@@ -29,7 +29,7 @@ private enum LockForm: Hashable {
 extension LockKind where Held == FencedLease {
     /// An exclusive lock whose lease has a ``FencedLease/fencingToken``.
     ///
-    /// It usually costs no round trip. Each node keeps a fencing counter without an expiry, under the key `{NAME}:fencing`. A client
+    /// It usually costs no round trip. Each node keeps a fencing counter without an expiry, under the key `{NAME}:fencing`, without the braces if the name contains `}`. A client
     /// that asks for no token still excludes and is excluded.
     public static var fenced: LockKind { LockKind(form: .exclusive) }
 }

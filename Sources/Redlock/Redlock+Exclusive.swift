@@ -12,7 +12,7 @@ extension Redlock {
     ///
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
-    ///   - ttl: How long the lock outlives a client that dies: 10 ms to 24 hours. Default 30 s. `body` may take longer.
+    ///   - ttl: How long the lock outlives a client that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s. `body` may take longer.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. Default zero.
     ///   - reentrant: Whether `body` runs at once if this task holds the lock already. Default false.
     ///   - isolation: The actor that `body` runs on. Default: the caller's.

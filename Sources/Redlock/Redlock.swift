@@ -173,11 +173,11 @@ extension Redlock {
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
     ///   - kind: What the lock excludes, and whether it has a fencing token.
-    ///   - ttl: How long the lock outlives a client that dies: 10 ms to 24 hours. Default 30 s.
+    ///   - ttl: How long the lock outlives a client that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. The default, zero, does not wait
     ///     for a holder, and neither does a negative time. Split votes are repeated even after this time, ten times at most.
     ///   - reentrant: What happens if the calling task is in the body of another call for this lock. If true, `body` runs at once under
-    ///     that lease, which must be of the same kind, or exclusive for a reader. If false, the default, the function throws `alreadyHeld`.
+    ///     that lease, which must give all that `kind` asks for; a minimum hold is refused. If false, the default, the function throws `alreadyHeld`.
     ///     Other tasks wait for the lock, even if they were started in that body.
     ///   - isolation: The actor that `body` runs on. Default: the caller's.
     ///   - body: The work that needs the lock. Its argument is the lease.
@@ -230,7 +230,7 @@ extension Redlock {
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
     ///   - kind: What the lock excludes, and whether it has a fencing token. Default: every other holder, and no token.
-    ///   - ttl: How long the lock lasts unless it is renewed: 10 ms to 24 hours. Default 30 s.
+    ///   - ttl: How long the lock lasts unless it is renewed: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
     ///   - wait: As in ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``. Default zero.
     ///   - autoRenew: Whether the lease is renewed after a third of its TTL, and at least every 5 s. Default true. Otherwise call ``Lease/extend(ttl:)``.
     /// - Throws: `CancellationError`; or ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `shutDown`,
@@ -343,7 +343,7 @@ extension Redlock {
     /// or the function waits until it expires.
     ///
     /// The function returns when all leases have ended, and the nodes have confirmed the releases or the node timeout has passed. The
-    /// success of a run, or a minimum hold, that the nodes do not confirm can add one TTL. Called by a body, it only begins the shutdown.
+    /// success of a run, or a minimum hold, that the nodes do not confirm can add one TTL, and a failover 3 s. Called by a body, it only begins the shutdown.
     ///
     /// If nobody calls it, the same happens in the background when the instance and its leases no longer exist.
     public func shutdown() async {

@@ -40,7 +40,7 @@ extension Redlock {
     /// Reads the record of a job from all nodes. It changes nothing, and takes up to three round trips.
     ///
     /// - Returns: Nil if no run of a job with this name has ever begun or been skipped, or the nodes have lost its record. A plain lock leaves none.
-    /// - Throws: `RedlockError` with the code `unavailable` if too few nodes answer, or `invalidArgument` if the name is empty or too long.
+    /// - Throws: `RedlockError` with the code `unavailable` if too few nodes answer, or `invalidArgument` if the name is empty, too long or reserved, or if several are given.
     public func jobStatus(of resource: some ResourceConvertible) async throws(RedlockError) -> JobStatus? {
         let resource = resource.lockResource
         var record = try await jobRecord(of: resource)

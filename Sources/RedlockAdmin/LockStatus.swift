@@ -22,7 +22,7 @@ public struct LockStatus: Hashable, Sendable {
 
         /// A quorum of nodes has the key of one holder.
         public static let held = State(rawValue: "held")
-        /// No node has the key.
+        /// No node that answered has a holder's key.
         public static let free = State(rawValue: "free")
         /// Nobody holds the lock, and another client can acquire it. A few nodes have a key of an attempt that is under way, or
         /// whose client died, or of a lost lease.

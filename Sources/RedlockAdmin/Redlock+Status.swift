@@ -8,7 +8,7 @@ extension Redlock {
 
     /// Asks all nodes who holds a lock. It changes nothing, and needs permission to read.
     ///
-    /// It takes one round trip to the slowest node, at most the node timeout. A node that does not answer is a ``LockStatus/Node``
+    /// It takes one round trip to the slowest node, at most the node timeout, once connected. A node that does not answer is a ``LockStatus/Node``
     /// with a failure.
     ///
     /// ```swift
@@ -16,7 +16,7 @@ extension Redlock {
     /// // 'invoice:42' is held by web-3 (pid 4711), owner 9f86d081884c, for another 7.2 s, on 5 of 5 nodes
     /// ```
     ///
-    /// - Throws: `RedlockError` with the code `invalidArgument` if the name is empty or too long.
+    /// - Throws: `RedlockError` with the code `invalidArgument` if the name is empty, too long or reserved, or if several are given.
     public func status(of resource: some ResourceConvertible) async throws(RedlockError) -> LockStatus {
         try await statuses(of: [resource.lockResource])[0]
     }

@@ -331,7 +331,7 @@ public struct InMemoryNode: Sendable {
         nodes.change(index) { node, _ in node.forgetAll() }
     }
 
-    /// Makes the server answer every command with this error, such as `"OOM command not allowed"`, until ``accept()``.
+    /// Makes the server answer commands with this error until ``accept()``. As in Redis, `"OOM …"` fails only those that need memory.
     public func refuse(with error: String) {
         nodes.change(index) { node, _ in node.stored.errors = [error] }
     }

@@ -70,7 +70,7 @@ struct LeaseState: Sendable {
         var releasing: [Suspension] = []
         /// Callers that are resumed when the check of the lease has ended.
         var awaitingCheck: [Suspension] = []
-        /// By their numbers, because very many may be removed one by one.
+        /// Keyed by ID, so that one is removed in constant time.
         var lossHandlers: [UInt64: LossHandler] = [:]
         var lossHandlerCount: UInt64 = 0
         /// Set by a holder that steps down by itself.

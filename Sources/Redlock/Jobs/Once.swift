@@ -11,14 +11,14 @@ extension Redlock {
     /// The lock is the job's name. So all runs of the job exclude each other, and a plain lock of that name.
     ///
     /// A call makes at most one attempt. That fails if `body` throws, exceeds the time limit or loses the lock, or if its process dies. The
-    /// next call then tries again, after the pause of the `policy`, even if that is longer than `wait`. If `body` is cancelled by its caller
+    /// next call then tries again, after the pause of the `policy` (none if the process died), even if that is longer than `wait`. If `body` is cancelled by its caller
     /// or by a shutdown, the run has neither succeeded nor failed, and the next call begins at once.
     ///
     /// - Parameters:
     ///   - resource: The name of the job: at most 512 bytes with the key prefix.
     ///   - kind: `.exclusive` or `.fenced`.
     ///   - run: Which run of the job it is.
-    ///   - ttl: How long the lock outlives a process that dies: 10 ms to 24 hours. Default 30 s.
+    ///   - ttl: How long the lock outlives a process that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
     ///   - wait: How long to wait while another process holds the lock, to take over if it fails. Default zero.
     ///   - memory: For how long the nodes remember the run after its last attempt: 1 s to 366 days. Default: one day. The run of a
     ///     schedule is remembered at least until the next one is due, and the job's last success until there is another.

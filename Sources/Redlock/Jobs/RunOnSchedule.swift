@@ -25,7 +25,7 @@ extension Redlock {
     ///   - resource: The name of the job, and of its lock: at most 512 bytes with the key prefix.
     ///   - schedule: When it is due.
     ///   - kind: `.exclusive` or `.fenced`.
-    ///   - ttl: How long the job is blocked by a process that dies: 10 ms to 24 hours. Default 30 s.
+    ///   - ttl: How long the job is blocked by a process that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
     ///   - policy: The number of attempts, and their limits.
     ///   - isolation: The actor that `body` runs on. Default: the caller's.
     ///   - body: The work. It must heed cancellation. The first 200 bytes of the description of its error are stored on the nodes.
