@@ -13,6 +13,14 @@ struct RegressionTests {
         return "/" + parts.joined(separator: "/") + "/Simulation/Regressions"
     }()
 
+    /// These runs break an assumption of the guarantee, and the checker must say so. All others must hold.
+    private static let outsideGuarantee = [
+        "clock-ahead-while-loading", "clock-back-and-forward-between-readings", "clock-strobe-between-looks",
+        "clock-strobe-of-an-extended-lease", "machine-stopped-wall-clock-late", "model-answer-lost-and-sent-again",
+        "model-bad-number-on-a-node-that-is-down", "model-machine-stopped-and-node-read-late",
+        "model-machine-stopped-past-its-excuse",
+    ].map { $0 + ".json" }
+
     private static func files() -> [String] {
         (Folder.names(in: folder) ?? []).filter { $0.hasSuffix(".json") }
     }
@@ -25,7 +33,8 @@ struct RegressionTests {
         for name in files {
             let schedule = try Schedule(json: JSON(parsing: try #require(Folder.text(of: Self.folder + "/" + name))))
             var simulation = Simulation(schedule)
-            #expect(simulation.run().verdict != .violated, "\(name)")
+            #expect(
+                simulation.run().verdict == (Self.outsideGuarantee.contains(name) ? .inconclusive : .held), "\(name)")
         }
     }
 
