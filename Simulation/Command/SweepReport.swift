@@ -61,7 +61,7 @@ struct SweepReport {
         let totals = [
             "\(Format.count(tally.faults, "fault")), \(Format.count(tally.attempts, "attempt")), \(Format.count(tally.extensions, "renewal"))",
             "\(Format.count(tally.grants, "grant")) (\(Format.grouped(tally.unexplainedGrants)) while all assumptions held)",
-            "\(Format.count(tally.fencedGrants, "fencing token")) (\(Format.grouped(tally.unexplainedFencedGrants)) while all assumptions held)",
+            "\(Format.count(tally.fencedGrants, "fencing token")) (\(Format.grouped(tally.fencedGrantsWithinAssumptions)) while all assumptions held)",
             "\(Format.count(tally.losses, "lease")) lost (\(Format.grouped(tally.extendingLosses)) with automatic renewal)",
             "least margin of a run, in nodes: \(margins.joined(separator: ", "))",
             "\(Format.count(tally.events, "event")) in \(Format.decimal(milliseconds, per: 1_000)) s, "

@@ -233,7 +233,7 @@ extension Engine {
             let refusal = ExtensionRefusal(reason: .released, votes: [])
             effects.answer(.notExtended(lock, refusal, callers: [caller]))
         case .detach(let lock):
-            effects.answer(.detached(lock, false))
+            effects.answer(.detached(lock, wasHeld: false))
         case .adminRequest(let id, _):
             effects.answer(
                 .adminAnswered(id, AdminRequests.answersAfterShutdown(nodes: effects.nodes.all.count, at: effects.now)))

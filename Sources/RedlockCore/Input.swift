@@ -96,7 +96,7 @@ package enum CallerAnswer: Sendable {
     /// A quorum confirmed the release, or the result of every node is known. The lock's number is free.
     case released(LockID)
     /// Whether the lease is forgotten; if not, it was not held any more.
-    case detached(LockID, Bool)
+    case detached(LockID, wasHeld: Bool)
     /// What each node answered.
     case adminAnswered(AdminRequestID, [AdminRequest.Answers])
 }

@@ -13,8 +13,8 @@ struct Outbox {
         /// The last commands, which are not in ``bytes`` yet.
         var batch = BatchScript()
 
-        mutating func append(_ words: [UInt8], operation: Command.Operation) {
-            bytes += words
+        mutating func append(_ encoded: [UInt8], operation: Command.Operation) {
+            bytes += encoded
             expected.append(AnswerReader.Expectation(operation))
         }
 
@@ -88,25 +88,25 @@ struct Outbox {
         return others
     }
 
-    private mutating func add(_ words: [UInt8], operation: Command.Operation, for targets: NodeSet) {
+    private mutating func add(_ encoded: [UInt8], operation: Command.Operation, for targets: NodeSet) {
         var others = targets
         for index in streams.indices {
             let nodes = streams[index].nodes
-            let apart = nodes.subtracting(targets)
-            guard apart != nodes else { continue }
+            let untargeted = nodes.subtracting(targets)
+            guard untargeted != nodes else { continue }
             others = others.subtracting(nodes)
             streams[index].endBatch(&formatter)
-            if !apart.isEmpty {
-                streams[index].nodes = nodes.subtracting(apart)
-                begin(for: apart)
+            if !untargeted.isEmpty {
+                streams[index].nodes = nodes.subtracting(untargeted)
+                begin(for: untargeted)
                 streams[streams.count - 1].bytes += streams[index].bytes
                 streams[streams.count - 1].expected += streams[index].expected
             }
-            streams[index].append(words, operation: operation)
+            streams[index].append(encoded, operation: operation)
         }
         guard !others.isEmpty else { return }
         begin(for: others)
-        streams[streams.count - 1].append(words, operation: operation)
+        streams[streams.count - 1].append(encoded, operation: operation)
     }
 
     private mutating func begin(for nodes: NodeSet) {

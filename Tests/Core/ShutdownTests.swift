@@ -10,7 +10,7 @@ import Testing
             script.release(lock)
             script.serve(0)
             script.shutdown()
-            guard case .answer(.detached(lock, false))? = script.handle(.detach(lock)).first else {
+            guard case .answer(.detached(lock, wasHeld: false))? = script.handle(.detach(lock)).first else {
                 return script.complain("detached")
             }
         }

@@ -339,7 +339,7 @@ struct CheckerTests {
         #expect(Self.loseNumber(then: 4, 6, 7).verdict == .inconclusive)
         #expect(Self.loseNumber(then: 6, 5).verdict == .violated, "no node has lost 6")
         #expect(Self.loseNumber(then: 3, 2).verdict == .violated, "no node has lost 3")
-        #expect(Self.loseNumber(then: 4, 6, 7).unexplainedFencedGrants == 2, "the first grant and the last")
+        #expect(Self.loseNumber(then: 4, 6, 7).fencedGrantsWithinAssumptions == 2, "the first grant and the last")
     }
 
     @Test("a lost fencing counter explains nothing on another resource, or if the client's clock was ahead of it")
@@ -347,7 +347,7 @@ struct CheckerTests {
         #expect(Self.loseNumber(of: 1, then: 4).verdict == .violated)
         #expect(Self.loseNumber(then: 4, clock: 5).verdict == .inconclusive)
         #expect(Self.loseNumber(then: 4, clock: 6).verdict == .violated)
-        #expect(Self.loseNumber(then: 7, clock: 6).unexplainedFencedGrants == 2)
+        #expect(Self.loseNumber(then: 7, clock: 6).fencedGrantsWithinAssumptions == 2)
     }
 
     @Test("tokens out of order and late writes are explained by the faults that led to them")

@@ -32,7 +32,7 @@ struct FencingRecords: Sendable {
     var highestLostToken: Int64? { grants.lazy.joined().filter(\.isLost).map(\.token).max() }
 
     /// The node that lost a number of the resource last.
-    func lastLoser(of resource: Int) -> Int { losses[resource].node }
+    func nodeThatLastLostCounter(of resource: Int) -> Int { losses[resource].node }
 
     func grant(of hold: Int, on resource: Int) -> Grant? { grants[resource].last { $0.hold == hold } }
 
@@ -112,7 +112,7 @@ extension Checker {
         }
         findings.fencedGrants += 1
         if violatedAssumption(for: .fencingOrder, isCounterLost: highestLost >= least) == nil {
-            findings.unexplainedFencedGrants += 1
+            findings.fencedGrantsWithinAssumptions += 1
         }
         if fencing.add(grant, on: resource) {
             checkLostCounters()

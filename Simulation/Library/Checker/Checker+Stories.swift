@@ -20,7 +20,7 @@ extension Checker {
     /// How a node came to forget the token of a grant, to stand before the consequence; empty if no node did.
     func lossStory(of grant: FencingRecords.Grant, on resource: Int) -> String {
         guard grant.isLost else { return "" }
-        let node = fencing.lastLoser(of: resource)
+        let node = fencing.nodeThatLastLostCounter(of: resource)
         let harm = harm(of: node, since: grant.began).map { "\($0) and " } ?? ""
         return "\(node: node) \(harm)forgot the token \(grant.token): "
     }

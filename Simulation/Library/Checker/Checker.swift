@@ -155,7 +155,7 @@ package struct Findings: Sendable {
     /// Grants that were checked without a violated assumption. For overlap and margin: no broken assumption took one of its keys
     /// before the end of the belief. For fenced grants: no lost number could have explained a token that is too low.
     package var unexplainedGrants = 0
-    package var unexplainedFencedGrants = 0
+    package var fencedGrantsWithinAssumptions = 0
     package var marks = Marks()
     package var isViolated = false
 

@@ -28,7 +28,7 @@ package struct Outcome: Sendable {
     package var checked = Array(repeating: 0, count: Oracle.allCases.count)
     /// Grants, and fenced grants, that were checked without a violated assumption in force: see ``Findings``.
     package var unexplainedGrants = 0
-    package var unexplainedFencedGrants = 0
+    package var fencedGrantsWithinAssumptions = 0
 
     package init() {}
 
@@ -41,7 +41,7 @@ package struct Outcome: Sendable {
         leastMargin = findings.leastMargin
         checked = findings.checked
         unexplainedGrants = findings.unexplainedGrants
-        unexplainedFencedGrants = findings.unexplainedFencedGrants
+        fencedGrantsWithinAssumptions = findings.fencedGrantsWithinAssumptions
         marks.formUnion(findings.marks)
     }
 

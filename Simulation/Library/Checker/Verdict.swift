@@ -112,10 +112,10 @@ package struct Violation: Hashable, Sendable {
 }
 
 package enum Verdict: String, Hashable, Sendable {
-    /// Every promise was kept.
+    /// Every guarantee has held.
     case held
-    /// A promise was broken after an assumption was broken. This is no evidence against the library.
+    /// A guarantee was violated after an assumption was broken. This is no evidence against the library.
     case inconclusive = "outside-guarantee"
-    /// A promise was broken, but no assumption was.
+    /// A guarantee was violated, and no assumption was broken.
     case violated
 }

@@ -24,7 +24,7 @@ package struct SweepTotals: Sendable {
     package var checked: [Int] = Array(repeating: 0, count: Oracle.allCases.count)
     /// Grants, and fenced grants, that were checked without a violated assumption in force: see ``Findings``.
     package var unexplainedGrants = 0
-    package var unexplainedFencedGrants = 0
+    package var fencedGrantsWithinAssumptions = 0
     package var nondeterministic: [UInt64] = []
     package var hash: UInt64 = 0
 
@@ -50,7 +50,7 @@ package struct SweepTotals: Sendable {
         extendingLosses += outcome.extendingLosses
         fencedGrants += outcome.fencedGrants
         unexplainedGrants += outcome.unexplainedGrants
-        unexplainedFencedGrants += outcome.unexplainedFencedGrants
+        fencedGrantsWithinAssumptions += outcome.fencedGrantsWithinAssumptions
         for position in checked.indices { checked[position] += outcome.checked[position] }
         events += outcome.events
         duration += outcome.duration
@@ -75,7 +75,7 @@ package struct SweepTotals: Sendable {
         extendingLosses += other.extendingLosses
         fencedGrants += other.fencedGrants
         unexplainedGrants += other.unexplainedGrants
-        unexplainedFencedGrants += other.unexplainedFencedGrants
+        fencedGrantsWithinAssumptions += other.fencedGrantsWithinAssumptions
         for index in checked.indices { checked[index] += other.checked[index] }
         events += other.events
         duration += other.duration

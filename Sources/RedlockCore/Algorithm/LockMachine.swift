@@ -43,7 +43,7 @@ struct LockMachine: Sendable {
     var hasLease: Bool { !isUndecided && state != .ended }
     var canRelease: Bool { state.leads(to: .releasing) }
 
-    /// Whether the holder may rely on the lease.
+    /// Whether the lease is held, and has not expired by this client's clock. After a ``ClockGain``, a renewal must confirm that.
     func isValid(at now: Instant) -> Bool { isHeld && Rules.isValid(until: lease.validUntil, at: now) }
 
     private mutating func become(_ next: State) {
@@ -147,7 +147,7 @@ extension LockMachine {
     }
 
     enum TimerAction: Sendable {
-        case none
+        case stillHeld
         /// Tell the holder to stop.
         case lost(Loss.Reason)
     }
@@ -162,7 +162,7 @@ extension LockMachine {
             return .lost(reason)
         }
         if lease.renewalDeadline <= context.now { lease.beginDueRenewal(at: context) }
-        return .none
+        return .stillHeld
     }
 
     /// Asks for a renewal beside the regular ones. Returns why it is refused; nil if it has begun, or follows the one under way.
@@ -205,7 +205,9 @@ extension LockMachine {
     }
 
     private mutating func decideRenewal(at context: inout Context) -> RenewalAction {
-        guard let renewal = lease.renewal, let outcome = renewal.outcome(context.policy.quorum) else { return .wait }
+        guard isHeld, let renewal = lease.renewal, let outcome = renewal.outcome(context.policy.quorum) else {
+            return .wait
+        }
         lease.renewal = nil
         switch outcome {
         case .won where isValid(at: context.now):

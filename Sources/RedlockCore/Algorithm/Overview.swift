@@ -20,11 +20,12 @@
 /// and the settings (``Policy``). A ``Tally`` has the votes of one round, as sets of nodes.
 /// The other folders add to this, and none of them grants a lock:
 ///
-/// - Requests: ``LockSession`` feeds the machine, and carries out its actions.
-/// - Nodes: connections, and in Trust, which votes count. A node that may have lost locks is in quarantine.
+/// - Requests: ``LockSession`` feeds the machine, and carries out its actions. Votes on an earlier attempt do not reach it.
+/// - Nodes: connections, and in Trust, which votes count. A node that may have lost locks is first in *quarantine*: it grants nothing,
+///   and holders *reclaim* their keys by setting them again. Then it is *recovering*: its grant counts only if all nodes grant.
 /// - Lease: how a holder keeps its keys, and learns early that it is losing them.
 /// - Waiting and Load: when the next attempt begins.
-/// - Kinds: how readers, semaphores and the other kinds differ from the plain lock.
+/// - Kinds: what semaphores, several names and a minimum hold add to the plain lock.
 ///
 /// This type holds the formulas. Each is in the file of the step that uses it.
 package enum Rules {}

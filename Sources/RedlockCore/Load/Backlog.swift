@@ -16,7 +16,7 @@ struct Backlog: Sendable {
     private var attempts = DeadlineQueue()
     /// Since attempts began to wait.
     private var pace = Pace()
-    private var hasRenewedLast = false
+    private var wasLastTurnRenewal = false
     /// Whether an overload was reported since the backlog was last empty.
     private var isReported = false
 
@@ -30,7 +30,7 @@ struct Backlog: Sendable {
         !isEmpty || !nodes.hasCapacity(policy, waitsForStalled: false)
     }
 
-    /// How long a request may wait here that has no time to wait, because a burst is no overload.
+    /// Even a request with a wait of zero may stay here this long, so that a short burst does not fail it.
     static func shortestWait(_ policy: Policy) -> Nanoseconds {
         policy.parameters.nodeTimeout * Limits.timeoutsInBacklog
     }
@@ -44,8 +44,9 @@ struct Backlog: Sendable {
         let until = max(
             lock.request.deadline, max(nodes.firstDialsDeadline ?? now, now) + Self.shortestWait(context.policy))
         pace.advance(to: now, nodeTimeout: context.parameters.nodeTimeout)
-        // An older request is not the last here.
-        if lock.requestedAt == now, pace.takesLonger(attempts.count, than: until - now) {
+        // Only a new request joins at the back, so only its wait follows from the length of the queue.
+        let isNewRequest = lock.requestedAt == now
+        if isNewRequest, pace.takesLonger(attempts.count, than: until - now) {
             lock.request.deadline = min(lock.request.deadline, now)
             return false
         }
@@ -70,7 +71,7 @@ struct Backlog: Sendable {
         if attempts.count == 0 { pace = Pace() }
         if isEmpty {
             isReported = false
-            hasRenewedLast = false
+            wasLastTurnRenewal = false
         }
     }
 
@@ -81,10 +82,12 @@ struct Backlog: Sendable {
             let (lostAt, ttl) = (locks[index].machine.lease.lossInstant(context.policy), locks[index].machine.lease.ttl)
             // Renewals are urgent after half of their time. So a process gets new leases only while half of its speed keeps the old ones.
             let isUrgent = due - now < now - locks[index].keys.latest.start
-            if attempts.count == 0 || isUrgent || !hasRenewedLast {
-                hasRenewedLast = true
+            if attempts.count == 0 || isUrgent || !wasLastTurnRenewal {
+                wasLastTurnRenewal = true
                 // Under overload, the first lease is always about to be lost. If all capacity went to such leases, none would be kept.
-                guard due > lostAt || lostAt - now >= min(timeout, ttl / 10) else {
+                let wasPostponed = due > lostAt
+                let canFinishInTime = lostAt - now >= min(timeout, ttl / 10)
+                guard wasPostponed || canFinishInTime else {
                     renewals.set(index, to: lostAt + ttl)
                     return .none
                 }
@@ -93,7 +96,7 @@ struct Backlog: Sendable {
             }
         }
         guard let index = attempts.first?.index else { preconditionFailure("the backlog is empty") }
-        hasRenewedLast = false
+        wasLastTurnRenewal = false
         pace.advance(to: now, nodeTimeout: timeout)
         pace.countAttempt()
         remove(index)

@@ -4,7 +4,7 @@ extension LockSession {
     mutating func handleLeaseTimer(effects: inout Effects) {
         switch machine.handleLeaseTimer(at: effects.context) {
         case .lost(let reason): announceLoss(reason, effects: &effects)
-        case .none: repairIfDue(effects: &effects)
+        case .stillHeld: repairIfDue(effects: &effects)
         }
     }
 
@@ -134,9 +134,8 @@ extension LockSession {
         // A shorter distrust follows from a small step of the clock, which cannot harm the keys that outlast it.
         let harmsAllKeys = quarantine.until - quarantine.since >= effects.policy.times.recovery
         let horizon = harmsAllKeys ? .distantFuture : quarantine.until
-        if machine.isAcquiring, machine.attempt.tally.locked.contains(node),
-            machine.attempt.start + request.ttl <= horizon
-        {
+        let keyMayExpireEarly = machine.attempt.start + request.ttl <= horizon
+        if machine.isAcquiring, machine.attempt.tally.locked.contains(node), keyMayExpireEarly {
             return recordFailures([(node, failure)], effects: &effects)
         }
         if let renewal = machine.lease.renewal, renewal.tally.granted.contains(node) {

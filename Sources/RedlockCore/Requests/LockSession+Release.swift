@@ -76,11 +76,11 @@ extension LockSession {
 
     /// Forgets the lease without a release, so that another process can adopt it.
     mutating func detach(effects: inout Effects) {
-        guard machine.isHeld else { return effects.answer(.detached(id, false)) }
+        guard machine.isHeld else { return effects.answer(.detached(id, wasHeld: false)) }
         refuseExtensions(.released, effects: &effects)
         leaveQueues(effects: &effects)
         machine.end()
-        effects.answer(.detached(id, true))
+        effects.answer(.detached(id, wasHeld: true))
     }
 
     /// Lets a lease expire that nobody can release any more. Only a release can leave a minimum hold that lasts longer.

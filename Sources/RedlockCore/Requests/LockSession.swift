@@ -8,7 +8,7 @@ struct LockSession: Sendable {
     enum Wait: Hashable, Sendable {
         /// Other requests of this process are ahead.
         case queued
-        /// The same after its deadline. It gets the outcome of the request ahead.
+        /// Still queued after its deadline. It gets the outcome of the request ahead.
         case overdue
         /// It asks the nodes at this instant at the latest.
         case nextAttempt(at: Instant)
