@@ -11,7 +11,8 @@ package final class LocalSentinels: Sendable {
         servers = try LocalCluster(
             nodes: 2, persistence: persistence, options: ["--repl-diskless-sync-delay", "0"], launcher: launcher)
         sentinels = try LocalCluster(nodes: 3, persistence: .none, options: ["--sentinel"])
-        let (primary, replica) = (servers.nodes[0], servers.nodes[1])
+        let primary = servers.nodes[0]
+        let replica = servers.nodes[1]
         replica.command("REPLICAOF", "127.0.0.1", "\(primary.port)")
         try waitUntil("the replica is in step") {
             replica.text("INFO", "replication").contains("master_link_status:up")

@@ -72,7 +72,8 @@ package final class LocalShards: Sendable {
     ///
     /// - Returns: A function that ends the move. Until it is called, the keys are on a server that does not own their slot.
     package func beginToMove(slotOf key: String) throws -> @Sendable () -> Void {
-        let (source, primaries) = (try owner(of: key), primaries)
+        let source = try owner(of: key)
+        let primaries = primaries
         guard case .integer(let slot)? = source.command("CLUSTER", "KEYSLOT", key),
             let target = primaries.filter({ $0 !== source }).randomElement()
         else { throw LocalNode.StartError(description: "the slot of \(key) cannot be moved") }

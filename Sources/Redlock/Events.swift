@@ -24,7 +24,8 @@ extension Redlock {
     /// - Parameter limit: How many unread events are kept; at least 1. Default 4,096.
     public func events(bufferingNewest limit: Int = 4_096) -> Events {
         let (stream, continuation) = AsyncStream<Event>.makeStream(bufferingPolicy: .bufferingNewest(max(limit, 1)))
-        let (dropped, observers) = (Locked(0), driver.observers)
+        let dropped = Locked(0)
+        let observers = driver.observers
         let id = observers.add {
             if case .dropped = continuation.yield($0) { dropped.withLock { $0 += 1 } }
         } ending: {

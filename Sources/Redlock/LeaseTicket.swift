@@ -148,7 +148,8 @@ extension Redlock {
         let key = try configuration.key(of: ticket.resource)
         try checkOrigin(of: ticket)
         try configuration.checkTTL(ticket.ttl, of: ticket.resource)
-        let (request, driver) = (LockRequest(), driver(for: key))
+        let request = LockRequest()
+        let driver = driver(for: key)
         var details = plainRequest
         details.key = key
         details.ttl = Nanoseconds(ticket.ttl)

@@ -331,7 +331,8 @@ extension Redlock {
                 resource: resource)
         }
         try WaitScope.check()
-        let (request, driver) = (LockRequest(), try driver(for: details, of: resource))
+        let request = LockRequest()
+        let driver = try driver(for: details, of: resource)
         driver.post(.acquire(request, resource, details))
         return (request, driver)
     }

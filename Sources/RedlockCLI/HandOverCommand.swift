@@ -20,7 +20,8 @@ enum HandOverCommand {
         guard let name = arguments.operands.first, arguments.operands.count == 1 else {
             throw UsageError("name one resource: redlock hand-over RESOURCE")
         }
-        let (resource, wait) = (Resource(bytes: name), try ClientOptions.wait(arguments, ttl: Redlock.defaultTTL))
+        let resource = Resource(bytes: name)
+        let wait = try ClientOptions.wait(arguments, ttl: Redlock.defaultTTL)
         guard wait > .zero else { throw UsageError("a leader needs time to step down: --wait must be more than 0s") }
         let configuration = try ClientOptions.configuration(arguments)
         return try await TicketCommands.using(arguments, configuration: configuration, conflict: ExitCode.heldByAnother)

@@ -22,7 +22,8 @@ enum InitCommand {
 
     private static func run(_ arguments: Arguments) async throws -> Int32 {
         _ = try arguments.words(atMost: 0)
-        let (addresses, keySpaces) = (try RecordEditor.addresses(arguments), try NodeOptions.keySpaces(arguments))
+        let addresses = try RecordEditor.addresses(arguments)
+        let keySpaces = try NodeOptions.keySpaces(arguments)
         let isDry = arguments.has("dry-run")
         let isComplete = await Task.detached {
             var declared: [NodeAddress] = []

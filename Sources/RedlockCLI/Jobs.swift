@@ -60,7 +60,8 @@ extension RunCommand {
     /// command that cannot be started ends this program too, because that is usually a mistake in the arguments.
     @MainThread
     static func runForever(_ jobs: Jobs, options: RunOptions, redlock: Redlock, log: EventLog) async -> Outcome {
-        var (hasRun, failures) = (false, 0)
+        var hasRun = false
+        var failures = 0
         while true {
             let outcome = await run(jobs.current, options: options, redlock: redlock, log: log)
             hasRun = hasRun || jobs.current.hasStarted

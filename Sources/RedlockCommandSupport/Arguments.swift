@@ -268,7 +268,8 @@ extension Duration {
     /// Creates a duration from an argument such as `500ms`; nil if the text is none.
     package init?(argument text: String) {
         let named = Unit.allCases.first { text.hasSuffix($0.rawValue) }
-        let (unit, number) = (named ?? .seconds, text.dropLast(named?.rawValue.count ?? 0))
+        let unit = named ?? .seconds
+        let number = text.dropLast(named?.rawValue.count ?? 0)
         guard let value = Double(number), number.allSatisfy({ $0.isNumber || $0 == "." }) else { return nil }
         let seconds = value * (unit.length / .seconds(1))
         // Beyond this, the number of nanoseconds would overflow.

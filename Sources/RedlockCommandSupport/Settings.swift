@@ -17,7 +17,8 @@ struct Settings {
             throw UsageError("\(name): \(describeError(errno))")
         }
         defer { close(descriptor) }
-        var (status, bytes) = (stat(), [UInt8](repeating: 0, count: Self.limitBytes + 1))
+        var status = stat()
+        var bytes = [UInt8](repeating: 0, count: Self.limitBytes + 1)
         let count = unsafe read(descriptor, &bytes, bytes.count)
         guard unsafe fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
             (0...Self.limitBytes).contains(count)

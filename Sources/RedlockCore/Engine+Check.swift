@@ -45,7 +45,8 @@ extension Engine {
     }
 
     private func checkRequests(against census: Census) -> Invariant? {
-        var (contenders, held) = (0, 0)
+        var contenders = 0
+        var held = 0
         for index in requests.locks.used {
             let lock = requests.locks[index]
             guard requests.locks.deadlines[index] == lock.deadline(policy) else { return .deadline }

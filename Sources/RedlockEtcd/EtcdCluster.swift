@@ -12,7 +12,8 @@ enum EtcdCluster {
     ///   - status: The answer to `/v3/maintenance/status`; null if the user may not ask for it.
     ///   - hasAllHistory: Whether the cluster is known to have never compacted a long history.
     static func remarks(status: JSON, hasAllHistory: Bool) -> [NodeFacts.Remark] {
-        let (size, quota) = (status.integer("dbSize") ?? 0, status.integer("dbSizeQuota") ?? Self.defaultQuotaBytes)
+        let size = status.integer("dbSize") ?? 0
+        let quota = status.integer("dbSizeQuota") ?? Self.defaultQuotaBytes
         let risk = "Each lock adds about 300 bytes to the history. At the quota, no lock is granted or renewed."
         let compact = "Start the members with `--auto-compaction-mode=periodic --auto-compaction-retention=5m`."
         var remarks: [NodeFacts.Remark] = []

@@ -119,7 +119,8 @@ extension EtcdQueue {
     /// When a command gives up; nil if it does not.
     private func deadline(of entry: Entry) -> Int64? {
         guard let voteTime, entry.isDelayed else { return nil }
-        let (end, margin) = (entry.givenAt + voteTime, voteTime / 8)
+        let end = entry.givenAt + voteTime
+        let margin = voteTime / 8
         return switch entry.state {
         case .asking: end - margin
         // Its own transaction, and that of a command that waits for its key.

@@ -79,7 +79,8 @@ extension EtcdScript {
     }
 
     private init(_ verb: Verb, of command: Command, label: String) {
-        let (key, ownerID) = (command.key, command.ownerID)
+        let key = command.key
+        let ownerID = command.ownerID
         let storeKey = EtcdKeys.lock(key)
         let value = [UInt8]("\(ownerID) \(label)".utf8)
         switch verb {

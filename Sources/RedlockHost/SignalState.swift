@@ -18,7 +18,8 @@ package struct SignalState: Sendable {
 
     /// Whether a program with this state would notice the signal.
     package func takes(_ number: Int32) -> Bool {
-        var (blocked, ignored) = (blocked, ignored)
+        var blocked = blocked
+        var ignored = ignored
         return unsafe sigismember(&blocked, number) != 1 && sigismember(&ignored, number) != 1
     }
 }

@@ -27,7 +27,8 @@ package final class BlockingWork<Value> {
         guard running.count < threads else { return }
         runs += 1
         running.append(runs)
-        let (number, worker) = (runs, UncheckedSendable(self))
+        let number = runs
+        let worker = UncheckedSendable(self)
         let finish: @Sendable (UncheckedSendable<Value>) -> Void = { [loop] result in
             loop.perform { worker.content.finish(number, value: result.content) }
         }

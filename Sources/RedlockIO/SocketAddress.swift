@@ -108,7 +108,8 @@ package struct SocketAddress: Sendable {
         case .success(let descriptor):
             defer { _ = close(descriptor) }
             var entry = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
-            var (number, size) = (ETIMEDOUT, socklen_t(MemoryLayout<Int32>.size))
+            var number = ETIMEDOUT
+            var size = socklen_t(MemoryLayout<Int32>.size)
             if unsafe poll(&entry, 1, 1_000) == 1 {
                 _ = unsafe getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &number, &size)
             }

@@ -73,7 +73,8 @@ extension StoredKeys {
             if keys[resource]?.isReserved == true { forget(resource) }
             return
         }
-        let (order, form) = (head.waiter.order, keys[resource]?.form)
+        let order = head.waiter.order
+        let form = keys[resource]?.form
         let isFree = held(resource) == nil
         if isFree {
             recordChange(resource)

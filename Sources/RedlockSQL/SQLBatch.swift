@@ -22,7 +22,8 @@ struct SQLBatch {
         self.scripts = scripts
         answers = Array(repeating: nil, count: scripts.count)
         open = scripts.indices.sorted { one, other in
-            let (first, second) = (scripts[one].key, scripts[other].key)
+            let first = scripts[one].key
+            let second = scripts[other].key
             return first == second ? one < other : first.lexicographicallyPrecedes(second)
         }
         plan()

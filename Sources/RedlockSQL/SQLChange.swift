@@ -33,7 +33,8 @@ extension [SQLStatement] {
         var joined: [SQLStatement] = []
         var start = 0
         while start < count {
-            var (changes, keys) = ([SQLChange](), Set<[UInt8]>())
+            var changes = [SQLChange]()
+            var keys = Set<[UInt8]>()
             for statement in self[start...] {
                 guard let change = SQLChange(statement), keys.insert(change.key).inserted else { break }
                 changes.append(change)

@@ -22,7 +22,8 @@ extension Handshake {
             self = .unfit(reason)
             return
         }
-        let (isDurable, cluster) = (row[5] == "1", row[8])
+        let isDurable = row[5] == "1"
+        let cluster = row[8]
         let incarnation = cluster ?? (isDurable ? server : server + process)
         var facts = NodeFacts(
             name: cluster ?? process, durableAs: String(incarnation.utf8.digest, radix: 16),

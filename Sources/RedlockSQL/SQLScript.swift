@@ -50,7 +50,8 @@ extension SQLScript {
     }
 
     private init(_ verb: Verb, of command: Command, label: String) {
-        let (key, ownerID) = (command.key, command.ownerID)
+        let key = command.key
+        let ownerID = command.ownerID
         let state = SQLStatement.state(key: key)
         switch verb {
         case .acquire(let milliseconds, .plain):

@@ -404,7 +404,8 @@ extension InMemoryNodes.Node {
     }
 
     func handshake(_ now: InMemoryNodes.Moment, index: Int, keepsKeys: Bool) -> Handshake {
-        let (name, clock) = ("memory-\(index + 1)", Nanoseconds(now.wall + clockLead))
+        let name = "memory-\(index + 1)"
+        let clock = Nanoseconds(now.wall + clockLead)
         var facts = NodeFacts(
             name: name, incarnation: keepsKeys ? name : "\(name).\(run)", clock: clock, record: stored.record)
         // A node that has never been restarted has lost nothing, so a test need not wait for it.
@@ -422,7 +423,8 @@ extension InMemoryNodes.Node {
         _ command: Command, on key: ResourceKey, at now: InMemoryNodes.Moment, client: UInt32 = 0,
         publish: (Channel.Message, [UInt8]) -> Void = { _, _ in }
     ) -> Answer {
-        let (origin, reading) = (StoredKeys.Origin(connection: client), now.wall + clockLead)
+        let origin = StoredKeys.Origin(connection: client)
+        let reading = now.wall + clockLead
         guard !command.key.isEmpty else { return stored.execute(command, on: -1, at: reading).answer }
         defer {
             stored.forgetChanges()

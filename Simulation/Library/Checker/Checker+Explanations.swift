@@ -62,7 +62,8 @@ extension Checker {
         case .verb(.acquire(let time, _)), .verb(.extend(let time)), .verb(.repair(let time)): ttl = .milliseconds(time)
         case .verb(.raise), .verb(.release), .requestHandOver, .write, .ask, .replaceRecord: return
         }
-        let (client, index) = (attempts[attempt].client, attempt * options.nodes + node)
+        let client = attempts[attempt].client
+        let index = attempt * options.nodes + node
         keyDeadlines[index] = max(
             keyDeadlines[index], clientTime(client) + (ttl - clients[client].rules.drift(of: ttl)))
         attempts[attempt].forgottenOn.remove(node)

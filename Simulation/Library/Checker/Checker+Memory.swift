@@ -98,7 +98,8 @@ extension Checker {
     /// A lease that renews itself is not lost to restarts and failovers, if its client is connected to the nodes in time. A
     /// node that comes back with the key of an earlier holder is excepted, because no holder overwrites another's key.
     mutating func checkRetention(_ caller: Int) {
-        let (client, index) = (callers[caller].client, callers[caller].hold)
+        let client = callers[caller].client
+        let index = callers[caller].hold
         // A holder that is connected has no excuse for a late reclaim.
         guard evidence == .everything, options.toleratesAmnesia,
             findings.breaches.allSatisfy({ $0.assumption == .reclaim }), index >= 0,

@@ -106,7 +106,8 @@ extension Checker {
 
     /// Checks a grant: no caller that it excludes may have come earlier, and have had the time to get its entries.
     mutating func checkOvertaking(by caller: Int) {
-        let (winner, resource) = (callers[caller], callers[caller].resource)
+        let winner = callers[caller]
+        let resource = callers[caller].resource
         turns[resource].refusedClient = nil
         let followsExpiry =
             options.use(of: resource) == .kept || now - turns[resource].expiredAt <= handOverBound
@@ -155,7 +156,8 @@ extension Checker {
 
     /// Checks the end of a request: if one was refused because of others, one of these must get the lock.
     mutating func checkWinner(after caller: Int, wasOutvoted: Bool) {
-        let (loser, resource) = (callers[caller], callers[caller].resource)
+        let loser = callers[caller]
+        let resource = callers[caller].resource
         guard isCalm, options.use(of: resource) != .kept else { return }
         let others = callers.filter { $0.resource == resource && $0.phase != .idle }
         if !wasOutvoted || loser.request.maximumAttempts != nil || others.contains(where: { $0.phase != .waiting }) {

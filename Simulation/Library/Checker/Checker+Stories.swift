@@ -5,7 +5,8 @@ import RedlockCore
 extension Checker {
     /// A clause for each node that granted both leases, with the fault that made it do so.
     func doubleVoters(_ other: Int, index: Int) -> String {
-        let (first, second) = (holders.all[other], holders.all[index])
+        let first = holders.all[other]
+        let second = holders.all[index]
         guard first.attempt >= 0, second.attempt >= 0 else { return "" }
         let earlier = attempts[Int(first.attempt)]
         return earlier.setOn.intersection(attempts[Int(second.attempt)].setOn)

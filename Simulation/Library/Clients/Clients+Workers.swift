@@ -411,7 +411,8 @@ extension Clients {
     /// The latest attempt of a worker's client on its resource. This is the attempt of the grant, because a process
     /// tries for only one of its callers at a time.
     private func attempt(of worker: Int) -> Int32 {
-        let (client, resource) = (workers[worker].client, workers[worker].resource)
+        let client = workers[worker].client
+        let resource = workers[worker].resource
         // Where several can hold, the process may have tried for another worker since.
         if options.use(of: resource) != .plain, let lock = workers[worker].lock,
             let ownerID = processes[client].engine.ownerID(of: lock), let number = attempts.number(of: ownerID)

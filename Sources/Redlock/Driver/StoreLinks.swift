@@ -40,9 +40,8 @@ package enum StoreLinks {
                 nodeTimeout: Nanoseconds(configuration.nodeTimeout), for: purpose,
                 checksRecord: configuration.quarantine != .off)
         }
-        let (commands, confirmations) = (
-            links(for: configuration.isReadOnly ? .reading : .locks), links(for: .confirmations)
-        )
+        let commands = links(for: configuration.isReadOnly ? .reading : .locks)
+        let confirmations = links(for: .confirmations)
         let sources = addresses.map(configuration.source)
         guard sources.contains(where: { $0 != nil }) else { return (commands, confirmations) }
         return (RenewingLinks(commands, followers: confirmations, sources: sources, loop: loop), confirmations)

@@ -3,7 +3,8 @@ import RedlockCore
 extension NodeFindings {
     package static func speed(_ server: ServerReport, expected: Expectations) -> [Finding] {
         var findings: [Finding] = []
-        let (trip, timeout) = (server.roundTrip, expected.nodeTimeout)
+        let trip = server.roundTrip
+        let timeout = expected.nodeTimeout
         if trip.median >= timeout {
             findings.append(
                 Finding(

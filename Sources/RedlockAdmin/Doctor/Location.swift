@@ -77,7 +77,8 @@ package struct TopologyReport: Sendable {
         guard let servers = locations[0].servers else { return nil }
         primaries = locations.map { ($0.server.description, String(decoding: $0.keys.tag, as: UTF8.self)) }
         shards = servers.shards
-        var (setting, questions) = ("cluster-node-timeout", [["CONFIG", "GET", "cluster-node-timeout"]])
+        var setting = "cluster-node-timeout"
+        var questions = [["CONFIG", "GET", "cluster-node-timeout"]]
         if case .sentinel(let name, _) = node.topology {
             setting = "down-after-milliseconds"
             questions = [["SENTINEL", "MASTER", name], ["SENTINEL", "CKQUORUM", name]]

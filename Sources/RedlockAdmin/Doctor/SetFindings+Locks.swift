@@ -25,7 +25,9 @@ extension SetFindings {
                 risk: "Others get it after that client, which may be waiting for another name too.", change: "Wait.")
         }
         guard let value = report.value else { return nil }
-        let (resource, holder, ending) = (key.printable, holder(value, report: report), ending(value, key: key))
+        let resource = key.printable
+        let holder = holder(value, report: report)
+        let ending = ending(value, key: key)
         guard report.remaining < .forever else {
             return Finding(
                 .problem, code: .lockNeverEnds, seen: "the key of '\(resource)' has no expiry; it belongs to \(holder)",

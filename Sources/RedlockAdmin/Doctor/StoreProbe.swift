@@ -39,7 +39,8 @@ extension Probe {
         }
         answers.answeredAt = now
         for _ in 0..<clockSamples {
-            let (wall, sentAt) = (WallClock.microseconds, now)
+            let wall = WallClock.microseconds
+            let sentAt = now
             link.send([Command(asking: .clock)])
             guard let event = link.next(until: deadline) else { throw .connection(.answerTimedOut) }
             try check(event)

@@ -84,7 +84,8 @@ extension Command {
     /// has a hash tag of its own, as `a{b}c`, and the suffix alone keeps the hash slot; or no tag can stand for it.
     package static func counterKey(of key: [UInt8]) -> [UInt8] {
         let suffix = [UInt8](counterSuffix.utf8)
-        let (open, close) = (UInt8(ascii: "{"), UInt8(ascii: "}"))
+        let open = UInt8(ascii: "{")
+        let close = UInt8(ascii: "}")
         return key.contains(close) ? key + suffix : [open] + key + [close] + suffix
     }
 

@@ -77,9 +77,11 @@ struct Backlog: Sendable {
 
     /// Takes out what is to be sent next. The backlog must not be empty.
     mutating func admit(_ locks: borrowing LockTable, at context: borrowing Context) -> Admission {
-        let (now, timeout) = (context.now, context.parameters.nodeTimeout)
+        let now = context.now
+        let timeout = context.parameters.nodeTimeout
         if let (due, index) = renewals.first {
-            let (lostAt, ttl) = (locks[index].machine.lease.lossInstant(context.policy), locks[index].machine.lease.ttl)
+            let lostAt = locks[index].machine.lease.lossInstant(context.policy)
+            let ttl = locks[index].machine.lease.ttl
             // Renewals are urgent after half of their time. So a process gets new leases only while half of its speed keeps the old ones.
             let isUrgent = due - now < now - locks[index].keys.latest.start
             if attempts.count == 0 || isUrgent || !wasLastTurnRenewal {

@@ -395,7 +395,8 @@ extension Nodes {
     /// - Parameter waitsForStalled: Whether to wait for stalled nodes too. Otherwise one stall would fail a whole backlog.
     func hasCapacity(_ policy: Policy, waitsForStalled: Bool) -> Bool {
         if !waitsForStalled, !sessions.indices.contains(where: { sessions[$0].isFull }) { return true }
-        var (free, busy) = (NodeSet(), NodeSet())
+        var free = NodeSet()
+        var busy = NodeSet()
         for node in all where sessions[node].mayVoteSoon {
             if sessions[node].isFull || waitsForStalled && sessions[node].isStalled {
                 busy.insert(node)

@@ -315,7 +315,9 @@ extension Requests {
         waiting.handleTimer(effects: &effects)
         // `callsInARow` stops one request that stays due. `calls` stops several that stay due in turn.
         var calls = Limits.callsPerTimer * (locks.count + 1)
-        var (latest, callsInARow, setAside) = (-1, 0, [LockID]())
+        var latest = -1
+        var callsInARow = 0
+        var setAside = [LockID]()
         while calls > 0, let (deadline, index) = locks.deadlines.first, deadline <= effects.now {
             callsInARow = index == latest ? callsInARow + 1 : 1; latest = index
             guard callsInARow <= Limits.callsPerTimer else {

@@ -270,7 +270,8 @@ extension Waiting {
     }
 
     private mutating func remove(_ index: Int, effects: inout Effects) {
-        let (key, subscribed) = (contentions[index].key, contentions[index].subscribed)
+        let key = contentions[index].key
+        let subscribed = contentions[index].subscribed
         contentions.remove(index)
         guard let subscribed else { return }
         let names = key.names.filter { contentions.listeners(to: $0).isEmpty }

@@ -11,7 +11,11 @@ func sha1(of text: String) -> String {
             message[start..<start + 4].reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
         }
         for t in 16..<80 { words.append(rotated(words[t - 3] ^ words[t - 8] ^ words[t - 14] ^ words[t - 16], 1)) }
-        var (a, b, c, d, e) = (state[0], state[1], state[2], state[3], state[4])
+        var a = state[0]
+        var b = state[1]
+        var c = state[2]
+        var d = state[3]
+        var e = state[4]
         for t in 0..<80 {
             let mixed: UInt32 =
                 switch t {

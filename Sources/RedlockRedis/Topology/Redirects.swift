@@ -21,7 +21,8 @@ final class Redirects: ReplySource {
     private let addressOfMember: (NodeAddress.Endpoint) -> NodeAddress
     private let connectors: Connectors
     /// The commands whose replies have not been passed on, and those of them that the owner has not answered.
-    private var (entries, atOwner) = (Deque<Entry>(), Deque<Entry>())
+    private var entries = Deque<Entry>()
+    private var atOwner = Deque<Entry>()
     /// The server to which the slot is moving, and the commands that it has not answered. Nil stands for one of our own.
     private var target: (socket: RedisSocket, endpoint: NodeAddress.Endpoint)?
     private var atTarget = Deque<Entry?>()
@@ -81,7 +82,8 @@ final class Redirects: ReplySource {
     private func send(_ command: [UInt8], to endpoint: NodeAddress.Endpoint, for entry: Entry) {
         if target?.endpoint != endpoint { target?.socket.end("the slot moves to another server") }
         guard !source.isClosed else { return }
-        let (isNew, address) = (target == nil, addressOfMember(endpoint))
+        let isNew = target == nil
+        let address = addressOfMember(endpoint)
         let socket = target?.socket ?? RedisSocket(to: address, by: connectors)
         target = (socket, endpoint)
         var formatter = CommandFormatter()

@@ -38,7 +38,8 @@ struct ClockWatch: Sendable {
 
     /// Moves the guess into the bounds of a sample. So a sample that was read late does not spoil it.
     mutating func estimate(wall: Nanoseconds, sentAt: Instant, at now: Instant) {
-        let (least, most) = (wall.count - now.nanoseconds, wall.count - sentAt.nanoseconds)
+        let least = wall.count - now.nanoseconds
+        let most = wall.count - sentAt.nanoseconds
         offset = Nanoseconds(min(max(offset?.count ?? least + (most - least) / 2, least), most))
     }
 
