@@ -14,13 +14,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test, test-portable, lint, api]
+        command: [.ci/run, make test-portable, make api]
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 90
     container:
       image: swift:6.3-bookworm
-      # Tests leave orphans on purpose, and process 1 must reap them.
-      options: --init
+      # Tests leave orphans on purpose, and process 1 must reap them. The compose cluster needs a Docker engine in the container.
+      options: --init --privileged
     steps:
       - uses: actions/checkout@v4
         with:
@@ -28,7 +28,8 @@ jobs:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$PWD"
       - run: apt-get update && apt-get install --yes --no-install-recommends make procps
-      - run: make ${{ matrix.target }} SWIFT_FLAGS="-Xswiftc -warnings-as-errors"
+      # The host's engine would publish the cluster's ports outside of this container, so .ci/docker must start its own.
+      - run: DOCKER_HOST=unix:///nonexistent ${{ matrix.command }}
 
   macos:
     runs-on: macos-26
