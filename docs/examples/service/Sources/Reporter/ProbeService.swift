@@ -12,8 +12,8 @@ struct ProbeService: Service {
         let server = HTTPServer(port: port, logger: .disabled)
         // The process runs. It does not help to restart it if nodes are down.
         await server.appendRoute("GET /live") { _ in text(.ok, "alive\n") }
-        await server.appendRoute("GET /ready") { [redlock] _ in
-            // It costs no command on the nodes.
+        await server.appendRoute("GET /locks") { [redlock] _ in
+            // This is for alerts. As a readiness probe, it would take all instances out together.
             let health = await redlock.health
             return text(
                 health.hasQuorum ? .ok : .serviceUnavailable,
