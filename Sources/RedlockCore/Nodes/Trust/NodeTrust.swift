@@ -133,7 +133,8 @@ struct NodeTrust: Sendable {
         let record = memory.observe(
             facts, isHandshake: isHandshake, askedAt: askedAt, lastContact: confirmation.reachedAt, at: batch.context)
         if memory.loss != before.loss, let quarantine = quarantine(for: .request, at: batch.now, policy: batch.policy) {
-            let isNew = quarantineEnd == nil || memory.changeSeenAt != before.changeSeenAt
+            let isMarkedRestored = memory.loss.cause == .restored && before.loss.cause != .restored
+            let isNew = quarantineEnd == nil || memory.changeSeenAt != before.changeSeenAt || isMarkedRestored
             if isNew { batch.report(.quarantined(node: node, quarantine)) }
             quarantineEnd = quarantine.until
         }
