@@ -30,9 +30,9 @@ struct RepairTests {
 
         try await fourth.start()
         await nodes.passTime(until: events) { $0.kind == .repaired && $0.node == fourth.name }
-        // The first repair starts 375 ms after the last round, or later.
+        // The first repair starts 375 ms after the last round, or later. A renewal may fall into the same step of a manual clock.
         let left = fourth.lifetime(of: "resource")
-        #expect(left <= .milliseconds(59_625))
+        #expect(left <= .milliseconds(59_625) || left == nodes[0].lifetime(of: "resource"))
         #expect(left >= lease.remaining)
         #expect(nodes.values(of: "resource")[3] == nodes.values(of: "resource")[0])
         await nodes.passTime(until: events) { $0.kind == .recovered }
