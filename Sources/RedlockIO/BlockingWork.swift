@@ -2,7 +2,7 @@ internal import RedlockPlatform
 
 /// Runs work that may block on a thread of its own, and answers in a later iteration of the event loop.
 ///
-/// Work cannot be interrupted, so that of a caller who has given up runs on. If the limit of threads is reached, the next caller
+/// Work cannot be interrupted, so it continues after its caller has given up. If the limit of threads is reached, the next caller
 /// gets the result of the latest one.
 package final class BlockingWork<Value> {
     private let loop: EventLoop

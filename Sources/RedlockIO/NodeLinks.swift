@@ -47,7 +47,7 @@ package protocol NodeLinks: AnyObject {
     /// Sends all commands that were taken, with one write per node and link. Called at the end of every loop iteration.
     func flush()
 
-    /// When to call ``timer()`` next, in nanoseconds of the loop's time source. Nil for never.
+    /// When to call ``handleTimer()`` next, in nanoseconds of the loop's time source. Nil for never.
     var deadline: Int64? { get }
     /// Called when ``deadline`` may have passed.
     func handleTimer()

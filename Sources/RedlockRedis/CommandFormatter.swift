@@ -136,7 +136,7 @@ package struct CommandFormatter {
         ]
     }
 
-    /// Formats a subscription to a key's channels, or the end of one: the channel of this process, and that of all.
+    /// Formats a subscription to a key's channels, or the end of one: the channel of this process, and the one that all processes share.
     package mutating func format(subscription isWanted: Bool, to key: [UInt8]) -> [UInt8] {
         let shared = Channel.name(of: key)
         return format([isWanted ? "SUBSCRIBE" : "UNSUBSCRIBE"].words + [shared + " \(keys.ownChannel)".utf8, shared])

@@ -57,7 +57,7 @@ final class RedisLink {
     }
 
     private func fail(_ failure: LinkFailure) {
-        // What it said may have been out of date.
+        // The server that named the primary may have been out of date.
         known.informant = nil
         let handler = handler
         close(discardUnsent: true)

@@ -4,8 +4,8 @@ internal import RedlockCore
 ///
 /// If the transaction fails, it is tried again without the command that failed, so that each command gets an answer of its own.
 struct SQLBatch {
-    /// How often a transaction is repeated that failed for a passing reason, before its statement counts as failed. Also how often a
-    /// command is repeated that met a key in change, before the key counts as held, and how often releases wait for a row again.
+    /// How often a transaction is repeated that failed for a transient reason, before its statement counts as failed. Also how often a
+    /// command is repeated that met a concurrently modified key, before the key counts as held, and how often releases wait for a row again.
     static let repetitions = 3
 
     private var scripts: [SQLScript]

@@ -6,13 +6,13 @@ extension Handshake {
     ///
     /// 1. why the server gives no locks, with what to change; null if there is no such reason;
     /// 2. whether it is a replica;
-    /// 3. the owner ID of the table's first line, which names the table's version;
-    /// 4. the holder of that line, which is the ``NodeRecord``; empty in a new table;
+    /// 3. the owner ID of the table's version row, which names the version;
+    /// 4. the holder of that row, which is the ``NodeRecord``; empty in a new table;
     /// 5. the server's clock, in microseconds since 1970;
     /// 6. whether every commit is on the disk before it is answered;
     /// 7. the name of the server and its table. A restart keeps it. A replica has another one, also after its promotion;
     /// 8. the name of this process of the server;
-    /// 9. the name of its Galera cluster; null for a server of its own.
+    /// 9. the name of its Galera cluster; null for a standalone server.
     init(facts row: [String?]) {
         guard row.count == 9, let server = row[6], let process = row[7] else {
             self = .unfit("the server did not identify itself")

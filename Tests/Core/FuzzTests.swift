@@ -247,7 +247,7 @@ private struct Fuzzer {
             // An unknown script or an error changes nothing on the node.
             if !command.isRelease, chance(3) { return .error("OOM command not allowed") }
             if case .verb(.acquire(_, .plain)) = command.operation {
-            } else if command.scriptMode == .digest, chance(10) {
+            } else if command.scriptMode != .source, chance(10) {
                 return .error("NOSCRIPT No matching script")
             }
             return script.execute(command, on: node)

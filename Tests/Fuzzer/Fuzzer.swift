@@ -52,7 +52,7 @@ private func readKeys(_ replies: [Reply]) {
     }
     let keys = results.map { try? $0.get() }
     for lists in [[], [NodeSet(first: 3), NodeSet(3)]] {
-        let status = LockStatus(of: "r", results, nodes: ["a", "b", "c", "d"], lists: lists) { failure, _ in
+        let status = LockStatus(of: "r", keys: results, nodes: ["a", "b", "c", "d"], lists: lists) { failure, _ in
             NodeVote(.failed(failure), node: "a") { _ in "b" }
         }
         show(status.description)
@@ -73,7 +73,7 @@ private func examine(_ replies: [Reply]) {
     expected.resources = [[1]]
     var parameters = Parameters(nodes: 2)
     parameters.quarantines = true
-    let server = ServerReport(answers, parameters)
+    let server = ServerReport(answers, parameters: parameters)
     let reports = ["a", "b"].map { NodeReport(node: $0, host: $0, outcome: .success(server)) }
     for finding in Diagnosis(reports, expected).findings { show(finding.seen) }
 }

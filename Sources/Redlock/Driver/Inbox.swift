@@ -13,7 +13,7 @@ struct Inbox {
     /// The loop has no thread any more. After this, only the posting thread drains the inbox.
     private(set) var isClosed = false
     private var messages: [Driver.Message] = []
-    /// The acquires after all of ``messages``. Releases pass them, because releases that follow each other become one script.
+    /// The acquires after all of ``messages``. Releases overtake them, because releases that follow each other become one script.
     private var acquires: [Driver.Message] = []
     /// Callers that were resumed together and have not continued.
     private var resumed = 0
@@ -34,7 +34,7 @@ struct Inbox {
         return resumed == 0
     }
 
-    /// Notes that so many callers are about to be resumed. Nobody waits for a single one.
+    /// Notes that so many callers are about to be resumed. A single caller does not start a gathering.
     mutating func expect(callers count: Int, at now: @autoclosure () -> Instant) {
         guard !isClosed, count > 1 || resumed > 0 else { return }
         if deadline == nil { deadline = now() + Self.gatheringTime }

@@ -1,6 +1,6 @@
 /// How a lease gets its key onto the nodes that lack it.
 ///
-/// A renewal never sets a key. So a long lease would lose one node with each restart, and at last its quorum. The rule: *after a round
+/// A renewal never sets a key. So a long lease would lose one node with each restart, and eventually its quorum. The rule: *after a round
 /// that was won, set the key on the other nodes, for the time that the confirmed keys have left.* A repair is no vote, and none is sent
 /// while a renewal is under way or after one has failed. So it can never bring back a lock that may have been free in between.
 struct Repairs: Sendable {

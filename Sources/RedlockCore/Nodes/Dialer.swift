@@ -83,7 +83,7 @@ struct Dialer: Sendable {
         let delay = min(Limits.reconnectDelay(after: failures, random: context.random()), context.policy.probeInterval)
         phase = .backingOff(until: max(pauseStart + delay, context.now), reason: reason)
         beginOutage(at: context)
-        // For all that a new process knows, the outage is old.
+        // A node that was never reached may have been down for long, so requests do not wait for it.
         let wasNeverReached = connectedAt == nil && kind != .notReady
         if kind == .denied || wasNeverReached { expectedBack = .distantPast }
         failures += 1

@@ -319,7 +319,8 @@ extension Requests {
         var callsInARow = 0
         var setAside = [LockID]()
         while calls > 0, let (deadline, index) = locks.deadlines.first, deadline <= effects.now {
-            callsInARow = index == latest ? callsInARow + 1 : 1; latest = index
+            callsInARow = index == latest ? callsInARow + 1 : 1
+            latest = index
             guard callsInARow <= Limits.callsPerTimer else {
                 locks.setAside(index)
                 setAside.append(locks[index].id)

@@ -86,7 +86,7 @@ final class TLSConnector {
         }
         return try TLSSession(context, settings: settings, host: host, resumption: resumption)
         #else
-        throw TLSFailure(.settings, TLSSettings.missing)
+        throw TLSFailure(.settings, description: TLSSettings.missing)
         #endif
     }
 }

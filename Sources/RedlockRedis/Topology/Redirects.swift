@@ -20,11 +20,13 @@ final class Redirects: ReplySource {
     private let owner: NodeAddress.Endpoint
     private let addressOfMember: (NodeAddress.Endpoint) -> NodeAddress
     private let connectors: Connectors
-    /// The commands whose replies have not been passed on, and those of them that the owner has not answered.
+    /// The commands whose replies have not been passed on.
     private var entries = Deque<Entry>()
+    /// The entries that the slot's owner has not answered.
     private var atOwner = Deque<Entry>()
-    /// The server to which the slot is moving, and the commands that it has not answered. Nil stands for one of our own.
+    /// The server to which the slot is moving.
     private var target: (socket: RedisSocket, endpoint: NodeAddress.Endpoint)?
+    /// The entries that the target has not answered; nil for ASKING and the sign-in.
     private var atTarget = Deque<Entry?>()
 
     init(
