@@ -102,7 +102,7 @@ struct OptionTests {
         #expect(complaint { $0.contenders = 1 }?.contains("from 2 to 64") == true)
         #expect(complaint { $0.memoryCount = 10 } != nil)
         #expect(complaint { $0.cases = [] }?.contains("healthy") == true)
-        #expect(complaint { $0.nodes = ["redis://a"] }?.contains("the case refused needs servers") == true)
+        #expect(complaint { $0.nodes = ["redis://a"] }?.contains("the case one-node needs servers") == true)
         #expect(
             complaint {
                 $0.nodes = ["redis://a"]; $0.cases = [.healthy, .contended, .memory]

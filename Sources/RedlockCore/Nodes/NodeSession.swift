@@ -390,7 +390,7 @@ extension NodeSession {
         if let end = recentReleases.watchEnd, end <= context.now { recentReleases.watchEnd = nil }
         let isWatched = isWatched(isHolding: isHolding)
         if isWatched, confirmationDeadline(context.policy) <= context.now { return .beginConfirmation }
-        if let alias = trust.alias, alias.until <= context.now { return .resolveAlias }
+        if dialer.phase != .closed, let alias = trust.alias, alias.until <= context.now { return .resolveAlias }
         if isHolding, let command = sampleIfDue(at: context) { return .send(command) }
         if isWatched, let command = probeIfDue(at: context) { return .send(command) }
         if inFlight.silenceDeadline(context.policy) <= receivedUntil {
