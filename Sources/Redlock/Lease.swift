@@ -209,7 +209,7 @@ extension Lease {
     ///
     /// If the release has to leave the rest of a minimum hold, it is repeated until a quorum has that, for one TTL at most.
     ///
-    /// - Returns: Whether the lock was held until now, and its holder was not told to stop. If not, ``loss`` says why.
+    /// - Returns: Whether the lock was held until now, and its holder was not told to stop. If not, another client may have had it; see ``loss``.
     @discardableResult
     public func release() async -> Bool {
         let lapse = isValid || state.releaseBegun ? nil : await lossOrLapse()

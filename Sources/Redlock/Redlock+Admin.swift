@@ -44,7 +44,7 @@ extension Redlock {
 
     package func vote(_ failure: Vote.Failure, of node: Int) -> NodeVote { driver.nodeVote(.failed(failure), of: node) }
 
-    /// Whether the time of a wait is over.
+    /// Whether the deadline has passed on this client's clock.
     package func hasPassed(_ deadline: Instant) -> Bool { driver.clock.now() >= deadline }
 }
 
