@@ -33,6 +33,24 @@ struct NodeMemoryTests {
         #expect(causes == [.lostData, .restored])
     }
 
+    @Test("A restart does not shorten the quarantine of a restore")
+    func restartAfterMark() {
+        var memory = NodeMemory()
+        show("a", record: "restored", to: &memory)
+        #expect(show("b", record: nil, to: &memory)?.cause == .restored)
+        show("c", record: record(of: "c", age: .zero), to: &memory)
+        #expect(memory.quarantine(for: .request, policy: policy).until == start + .seconds(36))
+    }
+
+    @Test(
+        "A new client that finds a restarted server continues the quarantine of a restore, until it is over",
+        arguments: [(35, NodeRecord.Cause.restored), (36, .lostData)])
+    func restartSeenByNewClient(age: Int64, cause: NodeRecord.Cause) {
+        var memory = NodeMemory()
+        let earlier = NodeRecord(incarnation: "a", id: 1, cause: .restored, noticedAt: .seconds(1_000 - age))
+        #expect(show("b", record: earlier.description, to: &memory)?.cause == cause)
+    }
+
     @Test("An address that moves to a recently started server gets a whole quarantine")
     func moveToNewServer() {
         var memory = NodeMemory()

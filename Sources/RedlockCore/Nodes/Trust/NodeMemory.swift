@@ -13,7 +13,8 @@
 /// ends. A quarantine that covers the TTL rules out both.
 ///
 /// All times count from when the first client notices the loss and stores that in the ``NodeRecord``. A server's uptime would not
-/// do, because a server can run for long before its address leads to it, or before it accepts the writes of a reclaim.
+/// do, because a server can run for long before its address leads to it, or before it accepts the writes of a reclaim. A loss
+/// during the recovery from another keeps the worse of the two causes, so that it cannot shorten a quarantine.
 struct NodeMemory: Sendable {
     /// A loss of data, on this client's clock.
     struct DataLoss: Hashable, Sendable {
@@ -22,6 +23,11 @@ struct NodeMemory: Sendable {
 
         func quarantineEnd(for workload: Workload, policy: Policy) -> Instant {
             noticedAt + policy.times.length(after: cause, for: workload)
+        }
+
+        fileprivate func followed(by next: NodeRecord.Cause, at instant: Instant, policy: Policy) -> DataLoss {
+            let isRecovering = instant < noticedAt + policy.times.recovery
+            return DataLoss(cause: isRecovering ? max(cause, next) : next, noticedAt: instant)
         }
     }
 
@@ -77,11 +83,11 @@ struct NodeMemory: Sendable {
         guard context.parameters.quarantines else { return nil }
 
         guard let (record, age) = facts.validRecord(context.policy) else {
-            let cause = facts.causeOfLoss(wasKnown: before != nil)
-            // An operator can mark a restore before this client has stored its record. That mark must not be overwritten.
-            let isNewLoss = isNew || (cause == .restored && loss.cause != .restored)
+            let cause = facts.causeOfLoss(wasKnown: before != nil, policy: context.policy)
+            let wasOverwritten = facts.record != nil && facts.record != before?.record
+            let isNewLoss = isNew || wasOverwritten
             if isNewLoss || writeError != nil {
-                noticeLoss(isNewLoss ? cause : loss.cause, askedAt: askedAt, at: context.now)
+                noticeLoss(isNewLoss ? cause : loss.cause, askedAt: askedAt, at: context)
             }
             return facts.clock.map {
                 NodeRecord(incarnation: facts.incarnation, id: 0, cause: loss.cause, noticedAt: $0)
@@ -92,8 +98,8 @@ struct NodeMemory: Sendable {
         let noticedAt = context.now - age
         if isNew, before != nil {
             // A record from before the last contact cannot be about this loss: the address has moved to a server with an old one.
-            loss = DataLoss(
-                cause: max(record.cause, .lostData), noticedAt: noticedAt < lastContact ? context.now : noticedAt)
+            let start = noticedAt < lastContact ? context.now : noticedAt
+            loss = loss.followed(by: max(record.cause, .lostData), at: start, policy: context.policy)
         } else if before?.ownRecord == nil, record.id != proposedID, record.cause != .declaredEmpty {
             // Another client was first. Its record may have come while this client was proposing one.
             loss = DataLoss(cause: max(record.cause, loss.cause), noticedAt: max(noticedAt, loss.noticedAt))
@@ -101,9 +107,9 @@ struct NodeMemory: Sendable {
         return nil
     }
 
-    private mutating func noticeLoss(_ cause: NodeRecord.Cause, askedAt: Instant, at now: Instant) {
+    private mutating func noticeLoss(_ cause: NodeRecord.Cause, askedAt: Instant, at context: borrowing Context) {
         guard cause != .declaredEmpty else { return }
-        loss = DataLoss(cause: cause, noticedAt: now)
+        loss = loss.followed(by: cause, at: context.now, policy: context.policy)
         sharedLoss = DataLoss(cause: cause, noticedAt: askedAt)
     }
 }
@@ -120,10 +126,14 @@ extension NodeFacts {
     /// Why the node has no valid record.
     ///
     /// - Parameter wasKnown: Whether this client has used the node before.
-    fileprivate func causeOfLoss(wasKnown: Bool) -> NodeRecord.Cause {
-        if let record { return NodeRecord(record) == nil ? .restored : .lostData }
-        if wasKnown { return .lostData }
-        return isDurable ? .declaredEmpty : .firstUse
+    fileprivate func causeOfLoss(wasKnown: Bool, policy: Policy) -> NodeRecord.Cause {
+        guard let record else {
+            if wasKnown { return .lostData }
+            return isDurable ? .declaredEmpty : .firstUse
+        }
+        guard let earlier = NodeRecord(record) else { return .restored }
+        let isRecovering = clock.map { $0 < earlier.noticedAt + policy.times.recovery } == true
+        return isRecovering ? max(earlier.cause, .lostData) : .lostData
     }
 }
 

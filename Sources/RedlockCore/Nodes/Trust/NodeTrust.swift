@@ -133,8 +133,8 @@ struct NodeTrust: Sendable {
         let record = memory.observe(
             facts, isHandshake: isHandshake, askedAt: askedAt, lastContact: confirmation.reachedAt, at: batch.context)
         if memory.loss != before.loss, let quarantine = quarantine(for: .request, at: batch.now, policy: batch.policy) {
-            let isMarkedRestored = memory.loss.cause == .restored && before.loss.cause != .restored
-            let isNew = quarantineEnd == nil || memory.changeSeenAt != before.changeSeenAt || isMarkedRestored
+            let isWorse = memory.loss.cause > before.loss.cause
+            let isNew = quarantineEnd == nil || memory.changeSeenAt != before.changeSeenAt || isWorse
             if isNew { batch.report(.quarantined(node: node, quarantine)) }
             quarantineEnd = quarantine.until
         }
