@@ -89,7 +89,7 @@ extension Redlock {
         public var lossMargin: Duration?
 
         /// The longest time that a lease may be held, renewals included; at least 10 ms. Default nil: no limit, so a body that hangs
-        /// keeps all others out until its process ends.
+        /// keeps all others out until its process ends. It counts on the client's monotonic clock.
         public var maximumHold: Duration?
 
         /// The prefix of every resource's name in its key. Default empty: the key is the name. 0 to 1,023 bytes.

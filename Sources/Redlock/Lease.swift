@@ -20,15 +20,12 @@ public class Lease: @unchecked Sendable {
     let ttl: Nanoseconds
     let state: LeaseState
     /// The fencing token; zero for none.
-    fileprivate let storedToken: Int64
-    let lock: LockID
-    let mode: Mode
+    fileprivate var storedToken: Int64 { state.withLock { $0.fencingToken } }
+    var lock: LockID { state.withLock { $0.lock } }
+    var mode: Mode { state.withLock { $0.mode } }
 
-    required init(_ granted: Granted, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, driver: Driver) {
-        state = granted.state
-        storedToken = granted.fencingToken
-        lock = granted.lock
-        mode = granted.mode
+    required init(_ state: LeaseState, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, driver: Driver) {
+        self.state = state
         self.resource = resource
         self.redlock = redlock
         self.driver = driver
@@ -40,7 +37,7 @@ public class Lease: @unchecked Sendable {
 
     package static let idDigits = 12
 
-    static func id(of token: OwnerID) -> String { String(token.description.prefix(idDigits)) }
+    static func id(of ownerID: OwnerID) -> String { String(ownerID.description.prefix(idDigits)) }
 
     deinit {
         if !state.releaseBegun { driver.post(.drop(lock)) }

@@ -270,7 +270,11 @@ extension Redlock {
         _ resource: Resource, _ kind: LockKind<Held> = .exclusive, ttl: Duration, until deadline: Instant,
         renewal: AutoRenewal
     ) async throws -> Held {
-        let (request, driver) = try post(resource, kind: kind, ttl: ttl, until: deadline, renewal: renewal)
+        let details = try makeRequest(for: resource, kind: kind, ttl: ttl, until: deadline, renewal: renewal)
+        let driver = try driver(for: details, of: resource)
+        try WaitScope.check()
+        let request = LockRequest()
+        driver.post(.acquire(request, resource, details))
         await WaitScope.suspend(interrupt: { request.cancel(at: driver) }) { request.suspend($0) }
         let lease: Held
         do {
@@ -303,10 +307,10 @@ extension Redlock {
     /// The end of a wait that begins now. A negative length is zero.
     package func deadline(after wait: Duration) -> Instant { driver.clock.now() + Nanoseconds(max(wait, .zero)) }
 
-    /// Checks the arguments and posts the request. The answer may come before the function returns.
-    private func post(
-        _ resource: Resource, kind: LockKind<some Lease>, ttl: Duration, until deadline: Instant, renewal: AutoRenewal
-    ) throws -> (LockRequest, Driver) {
+    /// Checks the arguments, and turns them into the engine's request.
+    private func makeRequest(
+        for resource: Resource, kind: LockKind<some Lease>, ttl: Duration, until deadline: Instant, renewal: AutoRenewal
+    ) throws -> AcquireRequest {
         let isSeveral = resource.isSeveral
         let key = try isSeveral ? configuration.listKey(of: resource) : configuration.key(of: resource)
         try configuration.checkTTL(ttl, of: resource)
@@ -330,11 +334,7 @@ extension Redlock {
                 "this task holds it already: use the lease that the body got, or call `withLock` with `reentrant: true`",
                 resource: resource)
         }
-        try WaitScope.check()
-        let request = LockRequest()
-        let driver = try driver(for: details, of: resource)
-        driver.post(.acquire(request, resource, details))
-        return (request, driver)
+        return details
     }
 
     /// Shuts down: waiting callers are refused, holders are told to stop, and the connections are closed. It sends no event `lost`.

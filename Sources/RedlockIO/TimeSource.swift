@@ -44,6 +44,9 @@ package final class ManualTime: Sendable {
     package var nanoseconds: Int64 { state.withLock { $0.now } }
     package var wallMicroseconds: Int64 { state.withLock { $0.now / 1_000 + $0.wallLead } }
 
+    /// Sets only the wall clock forward, as when the clock of a virtual machine is corrected after a stop.
+    package func stepWallClock(byMicroseconds step: Int64) { state.withLock { $0.wallLead += step } }
+
     /// Advances the clock, and lets each loop act at each of its deadlines on the way. Returns when all loops have
     /// finished.
     package func advance(by nanoseconds: Int64) async {

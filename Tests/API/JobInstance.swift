@@ -25,7 +25,7 @@ final class JobInstance: Sendable {
         let names = nodes.map(\.name)
         redlock = try Redlock(nodes: names, databases: names, configuration: configuration, time: nodes.time) {
             [isDead] loop, _ in
-            (MortalLinks(InMemoryLinks(to: nodes, loop: loop, label: ""), isDead: isDead), nil)
+            (InterceptedLinks(to: nodes, loop: loop) { _ in !isDead.withLock { $0 } }, nil)
         }
         task = immediateTask { [redlock] in try await redlock.runOnSchedule("job", schedule, policy: policy, body) }
     }
@@ -54,24 +54,4 @@ extension JobRun {
             throw CancellationError()
         }
     }
-}
-
-private final class MortalLinks: NodeLinks {
-    private let links: any NodeLinks
-    private let isDead: Locked<Bool>
-
-    init(_ links: any NodeLinks, isDead: Locked<Bool>) {
-        self.links = links
-        self.isDead = isDead
-    }
-
-    func send(_ command: Command, to nodes: NodeSet) { if !isDead.withLock({ $0 }) { links.send(command, to: nodes) } }
-
-    func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) { links.connect(node, handler) }
-    func disconnect(_ node: Int, discardUnsent: Bool) { links.disconnect(node, discardUnsent: discardUnsent) }
-    func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) { links.listen(node, handler) }
-    func stopListening(_ node: Int) { links.stopListening(node) }
-    func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) { links.subscribe(isWanted, to: key, at: node) }
-    func flush() { links.flush() }
-    func close() { links.close() }
 }

@@ -5,7 +5,9 @@ import Testing
 @testable import Redlock
 
 @Suite struct LeaseStateTests {
-    private let state = LeaseState(OwnerID(number: 1), validUntil: .distantFuture)
+    private let state = LeaseState(
+        LockID(generation: 0, index: 0), ownerID: OwnerID(number: 1),
+        grant: Grant(validUntil: .distantFuture, attempts: 1, tally: Tally(nodes: 1)))
     private let loss = RedlockError(.lost, "lost")
 
     @Test("The caller of a release is returned once, also if the lease is lost meanwhile", arguments: [false, true])
@@ -13,8 +15,8 @@ import Testing
         await Suspension.wait { caller in
             #expect(state.beginRelease(of: caller) == .begun)
             if isLost { state.recordLoss(loss) }
-            let returned = [state.recordRelease(), state.recordRelease()].map { $0 != nil }
-            #expect(returned == [true, false])
+            let returned = [state.recordRelease(), state.recordRelease()].map(\.count)
+            #expect(returned == [1, 0])
             #expect(state.withLock { $0.loss } == (isLost ? loss : nil))
             caller.resumeHere()
         }

@@ -74,7 +74,15 @@ final class Driver: @unchecked Sendable {
     let nodes: [String]
     private let links: any NodeLinks
     private let confirmations: (any NodeLinks)?
-    private var core: DriverCore
+    private var engine: Engine
+    private var wallClock: WallClockBesideBoot
+    private var generator: any RandomNumberGenerator = SystemRandomNumberGenerator()
+    /// The inputs that the engine has not handled yet, in order.
+    private var inputs: [Input] = []
+    /// The engine's directives while they are carried out; otherwise empty.
+    private var directives: [Directive] = []
+    /// The time of the first batch since the last write.
+    private var unwrittenSince: Instant?
     private(set) var callers = Callers()
     /// The callers of acquires and releases that the current batch has answered. They are resumed at its end.
     private var answered: [Suspension] = []
@@ -107,7 +115,8 @@ final class Driver: @unchecked Sendable {
         self.loop = loop
         clock = MonotonicClock(loop.time)
         self.observers = observers
-        core = DriverCore(parameters, time: loop.time)
+        wallClock = WallClockBesideBoot(loop.time)
+        engine = Engine(parameters)
     }
 
     /// Starts the loop and dials the nodes. The loop keeps the driver alive until it is shut down.
@@ -119,7 +128,7 @@ final class Driver: @unchecked Sendable {
             onIteration: { self.iterate() })
         observers.attach(self)
         loop.perform {
-            self.core.engine.reports = self.observers.areWanted
+            self.engine.reports = self.observers.areWanted
             if !connectingOnDemand { self.connect() }
         }
     }
@@ -148,15 +157,15 @@ extension Driver {
         let (first, last) = inbox.withLock { $0.take(at: clock.now()) }
         add(first)
         add(last)
-        handleAdded()
+        handleInputs()
         endIteration()
     }
 
     private func add(_ messages: [Message]) {
         for message in messages {
             if !isStarted, message.needsNodes { connect() }
-            if message.needsEngineUpToDate { handleAdded() }
-            if let input = input(for: message) { core.add(input) }
+            if message.needsEngineUpToDate { handleInputs() }
+            if let input = input(for: message) { inputs.append(input) }
         }
     }
 
@@ -201,7 +210,7 @@ extension Driver {
             pauses.remove(pause)
             return nil
         case .observersChanged:
-            core.engine.reports = observers.areWanted
+            engine.reports = observers.areWanted
             return nil
         case .beginWork(let lock):
             return .beginWork(lock)
@@ -215,20 +224,20 @@ extension Driver {
     }
 
     private func health(refusing: NodeSet) -> RedlockCore.Health {
-        var health = core.engine.health(at: clock.now(), refusing: refusing)
+        var health = engine.health(at: clock.now(), refusing: refusing)
         // Between two terms, a call of `lead` has neither a lease nor a request. It counts as waiting.
         health.waiting = max(health.waiting, candidates.withLock { $0 } - health.leases)
         return health
     }
 
-    /// Returns the request's name in the engine; nil if it is refused at once.
+    /// Returns the request's ID in the engine; nil if it is refused at once.
     private func begin(_ request: LockRequest, of resource: Resource) -> LockID? {
         if !exchange(&hasRequests, with: true) {
             observers.stopKeepingEarlyEvents()
-            core.engine.reports = observers.areWanted
+            engine.reports = observers.areWanted
         }
         let failure: RedlockError
-        switch request.begin(as: { core.engine.newLock() }) {
+        switch request.begin(as: { engine.newLock() }) {
         case .begun(let lock):
             callers.insert(request, of: resource, as: lock)
             return lock
@@ -250,8 +259,8 @@ extension Driver {
     }
 
     private func handle(_ input: Input) {
-        core.add(input)
-        handleAdded()
+        inputs.append(input)
+        handleInputs()
     }
 
     /// Passes the inputs that arrived together to the engine, and then the inputs that follow from them.
@@ -261,12 +270,16 @@ extension Driver {
     ///
     /// Carrying out a directive can cause another input at once (a connection that is refused immediately). That
     /// input waits until the directives before it are done.
-    private func handleAdded() {
-        var directives: [Directive] = []
-        guard core.begin(clock, into: &directives) else { return }
-        repeat {
-            for index in directives.indices { carryOut(directives[index]) }
-        } while core.handleRemaining(clock, into: &directives)
+    private func handleInputs() {
+        guard directives.isEmpty else { return }
+        while !inputs.isEmpty {
+            let now = clock.now()
+            unwrittenSince = unwrittenSince ?? now
+            engine.handle(&inputs, at: now, wall: wallClock.reading(at: now), using: &generator, into: &directives)
+            inputs.empty()
+            for directive in directives { carryOut(directive) }
+            directives.empty()
+        }
         if !answered.isEmpty { resumeAnswered() }
     }
 
@@ -281,16 +294,18 @@ extension Driver {
     private func endIteration() {
         guard !isClosed else { return }
         links.flush()
-        core.recordWrite(clock)
+        if let start = unwrittenSince.take(), !clock.isManual, clock.now() - start >= Limits.lateWrite {
+            engine.recordLateWrite(batchesSince: start, at: clock.now())
+        }
         // The loop asks the group, without blocking: `notify` would start Dispatch's thread pool, which ends the process if
         // the system refuses it a descriptor. Only this loop leaves the group, so it cannot miss the last vote.
         if awaitsVotes, votesInFlight.wait(timeout: .now()) == .success {
             awaitsVotes = false
             loop.perform { self.handle(.votesEnded) }
         }
-        let deadline = core.engine.nextDeadline
+        let deadline = engine.nextDeadline
         if let time = timerTime.take(), progress.countTimer(at: time, nextDeadline: deadline) {
-            observe(noProgress(core.engine.dueParts(at: time)))
+            observe(noProgress(engine.dueParts(at: time)))
         }
         if deadline < .distantFuture { loop.wake(at: progress.wakeTime(for: deadline).nanoseconds) }
         if let deadline = links.deadline { loop.wake(at: deadline) }
@@ -347,8 +362,8 @@ extension Driver {
             case .handshakeError(let text): handle(.handshakeError(node: node, id, text))
             case .answers(let answers): handle(.answers(node: node, id, answers))
             case .pushes(let pushes):
-                for push in pushes { core.add(.pushed(node: node, id, push)) }
-                handleAdded()
+                for push in pushes { inputs.append(.pushed(node: node, id, push)) }
+                handleInputs()
             case .closed(let reason, let kind): handle(.disconnected(node: node, id, reason: reason, kind: kind))
             }
         }
@@ -361,11 +376,9 @@ extension Driver {
     private func answer(_ answer: CallerAnswer) {
         switch answer {
         case .granted(let lock, let grant, let ownerID):
-            let state = LeaseState(ownerID, validUntil: grant.validUntil)
+            let state = LeaseState(lock, ownerID: ownerID, grant: grant)
             let request = callers.replaceRequest(of: lock, by: state)
-            if let caller = request?.finish(.success(Granted(lock, grant: grant, state: state))) {
-                answered.append(caller)
-            }
+            if let caller = request?.finish(.success(state)) { answered.append(caller) }
         case .refused(let lock, let refusal):
             guard let recipient = callers.remove(lock) else { return }
             if let caller = recipient.request?.finish(.failure(error(refusal, about: recipient.resource))) {
@@ -407,13 +420,17 @@ extension Driver {
         case .minimumHoldNotKept(let lock):
             callers.lease(of: lock)?.withLock { $0.isMinimumHoldLost = true }
         case .released(let lock):
-            if let caller = callers.remove(lock)?.lease?.recordRelease() { answered.append(caller) }
+            forgetLease(of: lock)
         case .detached(let lock, let isForgotten):
-            if isForgotten { callers.remove(lock)?.lease?.recordRelease()?.resume() }
+            if isForgotten { forgetLease(of: lock) }
             detaching.removeValue(forKey: lock)?.answer(isForgotten)
         case .adminAnswered(let id, let answers):
             adminRequests.removeValue(forKey: id)?.answer(answers)
         }
+    }
+
+    private func forgetLease(of lock: LockID) {
+        if let lease = callers.remove(lock)?.lease { answered += lease.recordRelease() }
     }
 
     private func error(_ refusal: Refusal, about resource: Resource) -> RedlockError {

@@ -1,12 +1,17 @@
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// The state of a lease that the lease and the driver share. The coordinator keeps it while the lock exists,
+/// The state of a lease that the lease and the driver share. The driver keeps it while the lock exists,
 /// even after the last reference to the lease is gone. Copies share one state.
 struct LeaseState: Sendable {
     struct Values {
         var validUntil: Instant
-        fileprivate var audience: Audience?
+        /// Nil while nobody waits on the lease.
+        fileprivate var storedWatchers: Watchers?
+        /// Zero for none.
+        let fencingToken: Int64
+        let lock: LockID
+        let mode: Mode
         fileprivate let ownerID: OwnerID
         var isAtRisk = false
         /// The lease may be over, and is being checked. It is not valid until it is extended.
@@ -17,31 +22,13 @@ struct LeaseState: Sendable {
         var isMinimumHoldLost = false
         var mayHaveLostKeys = false
 
-        fileprivate var storedWatchers: Watchers? {
-            if case .watchers(let watchers) = audience { watchers } else { nil }
-        }
         var loss: RedlockError? { storedWatchers?.loss }
 
         fileprivate mutating func watchers() -> Watchers {
             if let storedWatchers { return storedWatchers }
             let watchers = Watchers()
-            if case .releasing(let caller) = audience { watchers.releasing = [caller] }
-            audience = .watchers(watchers)
+            storedWatchers = watchers
             return watchers
-        }
-
-        /// Takes the callers that wait for the end of the release.
-        fileprivate mutating func takeReleasing() -> (first: Suspension?, others: [Suspension]) {
-            switch audience {
-            case nil:
-                return (nil, [])
-            case .releasing(let caller):
-                audience = nil
-                return (caller, [])
-            case .watchers(let watchers):
-                defer { watchers.releasing = [] }
-                return (watchers.releasing.first, Array(watchers.releasing.dropFirst()))
-            }
         }
 
         fileprivate mutating func endCheck() -> [Suspension] {
@@ -57,16 +44,10 @@ struct LeaseState: Sendable {
         }
     }
 
-    /// The callers and handlers that wait on a lease. The enum takes one word, because there can be very many leases.
-    fileprivate enum Audience {
-        /// Only the caller of the release, as with most leases.
-        indirect case releasing(Suspension)
-        case watchers(Watchers)
-    }
-
     /// The loss of a lease, and the tasks and handlers that wait on it. Created at first use, because many leases have none.
     fileprivate final class Watchers {
         var loss: RedlockError?
+        /// Callers that are resumed when the release has ended.
         var releasing: [Suspension] = []
         /// Callers that are resumed when the check of the lease has ended.
         var awaitingCheck: [Suspension] = []
@@ -81,8 +62,11 @@ struct LeaseState: Sendable {
 
     private let values: Locked<Values>
 
-    init(_ ownerID: OwnerID, validUntil: Instant) {
-        values = Locked(Values(validUntil: validUntil, ownerID: ownerID))
+    init(_ lock: LockID, ownerID: OwnerID, grant: Grant) {
+        values = Locked(
+            Values(
+                validUntil: grant.validUntil, fencingToken: grant.fencingToken ?? 0, lock: lock, mode: grant.mode,
+                ownerID: ownerID))
     }
 
     var ownerID: OwnerID { withLock { $0.ownerID } }
@@ -149,11 +133,7 @@ extension LeaseState {
     func beginRelease(of caller: Suspension) -> Release {
         let (release, handlers): (Release, [LossHandler]) = withLock { state in
             if state.isReleased { return (.over, []) }
-            if state.audience == nil {
-                state.audience = .releasing(caller)
-            } else {
-                state.watchers().releasing.append(caller)
-            }
+            state.watchers().releasing.append(caller)
             if state.releaseBegun { return (.underWay, []) }
             state.releaseBegun = true
             return (.begun, state.takeLossHandlers())
@@ -199,16 +179,15 @@ extension LeaseState {
         for handler in handlers { handler(loss) }
     }
 
-    /// Returns the first caller that waits for the release, and resumes the others.
-    func recordRelease() -> Suspension? {
-        let (first, others, handlers) = withLock { state in
+    /// Returns the callers that wait for the release.
+    func recordRelease() -> [Suspension] {
+        let (releasing, checking, handlers) = withLock { state in
             state.isReleased = true
             state.releaseBegun = true
-            let (first, others) = state.takeReleasing()
-            return (first, others + state.endCheck(), state.takeLossHandlers())
+            return (exchange(&state.watchers().releasing, with: []), state.endCheck(), state.takeLossHandlers())
         }
-        for caller in others { caller.resume() }
+        for caller in checking { caller.resume() }
         for handler in handlers { handler(nil) }
-        return first
+        return releasing
     }
 }

@@ -1,27 +1,11 @@
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// What the caller of `acquire` needs to make its lease.
-struct Granted: Sendable {
-    let state: LeaseState
-    /// Zero for none.
-    let fencingToken: Int64
-    let lock: LockID
-    let mode: Mode
-
-    init(_ lock: LockID, grant: Grant, state: LeaseState) {
-        self.lock = lock
-        self.state = state
-        fencingToken = grant.fencingToken ?? 0
-        mode = grant.mode
-    }
-}
-
 /// One call of `acquire`: it goes from the caller's task to the event loop and back. Copies share one state.
 ///
 /// It is small, because very many may wait. State that only the engine needs is not kept here.
 struct LockRequest: Sendable {
-    typealias Outcome = Result<Granted, RedlockError>
+    typealias Outcome = Result<LeaseState, RedlockError>
 
     private struct State {
         /// Under the mutex, for the reason that ``Answering`` gives.
@@ -73,11 +57,11 @@ extension LockRequest {
         case tooMany
     }
 
-    /// Begins the request under a lock ID that `makeName` makes.
-    func begin(as makeName: () -> LockID?) -> Beginning {
+    /// Begins the request under a lock ID that `makeID` makes.
+    func begin(as makeID: () -> LockID?) -> Beginning {
         state.withLock { state in
             guard !state.isCancelled else { return .cancelled }
-            state.lock = makeName()
+            state.lock = makeID()
             return state.lock.map { .begun($0) } ?? .tooMany
         }
     }
