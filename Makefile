@@ -54,7 +54,7 @@ help:
 	@echo "make charts    draw the charts of the documentation anew, with the simulator"
 	@echo "make model     check the rules, and broken variants of them, in a model for spin (installs spin if it is missing)"
 	@echo "make docs      the pages of the API; fails on a public symbol without documentation"
-	@echo "make lint      check the format, the size of the project, and the links of its pages"
+	@echo "make lint      check the format, the size of the project, the links of its pages, and calls that macOS lacks"
 
 demo:
 	@.ci/needs
@@ -146,6 +146,7 @@ lint:
 		$(addprefix docs/examples/service/,Package.swift Sources)
 	@.ci/size
 	@.ci/links
+	@.ci/macos
 
 sim: redlock-sim
 	@sim=$(built)-sim; set -e; \
