@@ -1,28 +1,36 @@
+import Redlock
 import RedlockHost
 import RedlockServers
 import RedlockTestSupport
 import Testing
 
-/// The table of the README: what happens to a running job when its servers restart or fail over. The command has no options here.
-@Suite("A running job with default settings")
+/// The table of the README: what a running job and a service see when their servers restart or fail over. Neither has any options.
+@Suite("A running job and a service with default settings")
 struct RunningJobTests {
     enum Event: String, CaseIterable {
         case restart = "One server restarts"
         case emptyRestart = "One server comes back empty"
         case rollingRestart = "Three servers come back empty, in turn"
         case promotion = "A replica takes over the address"
+        case latePromotion = "The same, 15 s after a crash"
         case sentinel = "Sentinel fails over"
         case cluster = "A cluster fails over"
         case slot = "The hash slot moves"
+
+        /// Whether the outage is longer than a request waits.
+        var failsRequests: Bool { self == .latePromotion }
     }
 
     @Test("The README has a row for each event")
     func readme() {
         let rows = TextFile.lines(of: "README.md")
-        for event in Event.allCases { #expect(rows.contains { $0.hasPrefix("| \(event.rawValue) | keeps it |") }) }
+        for event in Event.allCases {
+            let start = "| \(event.rawValue) | keeps it | \(event.failsRequests ? "**fail**" : "wait")"
+            #expect(rows.contains { $0.hasPrefix(start) })
+        }
     }
 
-    @Test("It keeps its lock, no second job starts, and new locks wait", .slow("each event begins a quarantine"))
+    @Test("The job keeps its lock, no second job starts, and requests wait", .slow("each event begins a quarantine"))
     func keepsItsLock() async throws {
         try await withThrowingDiscardingTaskGroup { group in
             for event in Event.allCases { group.addTask { try await run(through: event) } }
@@ -39,6 +47,11 @@ struct RunningJobTests {
         let job = try Conversation(redlock + ["run", "job", "--", "sh", "-c", work])
         await job.skip(to: "started")
 
+        let client = try Redlock(nodes: urls)
+        try await client.withLock("first request") { _ in }
+        let service = Task { await serveRequests(with: client) }
+        defer { service.cancel() }
+
         try await happen()
         let start = ContinuousClock.now
         async let second = Programs.run(redlock + ["run", "job", "--", "true"])
@@ -47,7 +60,33 @@ struct RunningJobTests {
         #expect(try await second.status == .exited(75), "\(event)")
         job.process.signal(15)
         #expect(await job.finish().status == .exited(0), "\(event)")
+        service.cancel()
+        let (failures, longestWait) = await service.value
+        #expect(failures.isEmpty != event.failsRequests, "\(event): \(failures.prefix(3))")
+        #expect(longestWait > .seconds(2), "\(event): no request waited")
+        try await client.withLock("last request") { _ in }
+        await client.shutdown()
+        print("\(event.rawValue): \(failures.count) requests failed, and the longest took \(longestWait)")
         withExtendedLifetime(happen) {}
+    }
+
+    /// Locks ten new names a second, one after the other, until the task is cancelled.
+    private func serveRequests(with client: Redlock) async -> (failures: [RedlockError], longestWait: Duration) {
+        var failures: [RedlockError] = []
+        var longestWait = Duration.zero
+        for number in 1... {
+            let start = ContinuousClock.now
+            do {
+                try await client.withLock("request:\(number)") { _ in }
+            } catch let error as RedlockError {
+                failures.append(error)
+            } catch {
+                break
+            }
+            longestWait = max(longestWait, .now - start)
+            try? await Task.sleep(for: .milliseconds(100))
+        }
+        return (failures, longestWait)
     }
 
     /// Starts servers. The closure lets the event happen, and keeps the servers alive.
@@ -63,11 +102,12 @@ struct RunningJobTests {
                 }
             }
             return (cluster.urls, happen)
-        case .promotion:
+        case .promotion, .latePromotion:
             let cluster = try await startCluster(nodes: 2, persistence: .none)
             try await cluster.nodes[1].follow(cluster.nodes[0])
-            func happen() {
+            func happen() async throws {
                 cluster.nodes[0].kill()
+                if event == .latePromotion { try await Task.sleep(for: .seconds(15)) }
                 cluster.nodes[1].command("REPLICAOF", "NO", "ONE")
                 cluster.nodes[1].command("CONFIG", "SET", "port", "\(cluster.nodes[0].port)")
             }
