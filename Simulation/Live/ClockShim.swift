@@ -16,7 +16,7 @@ package enum ClockShim {
 
     /// The words before a program's name that start the program under the shim.
     package static func launcher(_ control: ClockControl, path: String = path) -> [String] {
-        ["env", "LD_PRELOAD=\(path)", "\(ClockControl.variable)=\(control.path)"]
+        preloading(path) + ["\(ClockControl.variable)=\(control.path)"]
     }
 }
 

@@ -9,12 +9,13 @@ import Testing
 struct HungFileTests {
     /// Starts a job that runs until its input ends, and then lets the files of the folder hang.
     private func start(on url: String, filesIn folder: TemporaryFolder) async throws -> Conversation {
-        let job = try Conversation([
-            "env", "LD_PRELOAD=\(try await Programs.shim("hang"))", "HOME=\(folder.path)", Programs.redlock, "run",
-            "-v",
-            "--quarantine", "1h", "--node", url, "r", "--", "sh", "-c",
-            "echo working; read line; true",
-        ])
+        let job = try await Conversation(
+            preloading(Programs.shim("hang")) + [
+                "HOME=\(folder.path)", Programs.redlock, "run",
+                "-v",
+                "--quarantine", "1h", "--node", url, "r", "--", "sh", "-c",
+                "echo working; read line; true",
+            ])
         await job.skip(to: "working")
         try folder.write("", to: "hang")
         return job

@@ -69,7 +69,7 @@ struct StartTests {
         let shim = try await Programs.shim("stop")
         for _ in 1...100 {
             let program = try Conversation(
-                ["env", "LD_PRELOAD=\(shim)", "REDLOCK_STOP_BEFORE=\"acquired\"", Programs.redlock, "run"]
+                preloading(shim) + ["REDLOCK_STOP_BEFORE=\"acquired\"", Programs.redlock, "run"]
                     + ["--json", "--ttl", "2s", "--wait", "60s"] + nodes + [
                         "resource", "--", "sh", "-c", "echo body; exec cat",
                     ])

@@ -14,7 +14,7 @@ struct SystemFaultTests {
         let shim = try await Programs.shim("fault")
         let workers = try (0..<3 as Range<UInt64>).map { number in
             try Conversation(
-                ["env", "LD_PRELOAD=\(shim)", "REDLOCK_FAULT_SEED=\(3 * seed + number)"]
+                preloading(shim) + ["REDLOCK_FAULT_SEED=\(3 * seed + number)"]
                     + settings
                     + [Programs.worker, "count", cluster.urls.joined(separator: ","), "counter", file, "20"])
         }
