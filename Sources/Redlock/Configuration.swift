@@ -22,7 +22,7 @@ extension Redlock {
         /// Whether this client watches the wall clocks of the nodes and of this machine. Default true.
         ///
         /// A node whose clock is set forward, or runs too fast, expires its keys early. So the client reads each node's
-        /// clock (`TIME`) with every extension, and otherwise at most once a second along with other commands. It sends
+        /// clock (`TIME`) with every renewal, and otherwise at most once a second along with other commands. It sends
         /// `TIME` by itself only while a lease is held.
         ///
         /// If a node's clock gained on the client's by more than the drift, the node's grants do not count any more. A
@@ -30,8 +30,8 @@ extension Redlock {
         /// expired, at most for 36 s, or for a longer ``quarantine``. The same happens if a lock of this process is gone from a node before
         /// its time while another node has it.
         ///
-        /// If the wall clock of this machine gains on its boot clock, held leases are extended at once. A lease that
-        /// may be over is not valid before its extension.
+        /// If the wall clock of this machine gains on its boot clock, held leases are renewed at once. A lease that
+        /// may be over is not valid before its renewal.
         ///
         /// If false, jumps go unnoticed, and the order of waiters may be off by the difference between the nodes' clocks.
         /// docs/guarantees.md says how late a jump is noticed.
@@ -51,7 +51,7 @@ extension Redlock {
 
         /// How long each try to connect and sign in may take. Default 2 s; 1 ms to 1 minute.
         ///
-        /// Requests of a new instance wait for its first try, and the ``nodeTimeout`` begins after that. When the nodes
+        /// Requests of a new client wait for its first try, and the ``nodeTimeout`` begins after that. When the nodes
         /// stop answering, requests wait this long for them to come back. After that they fail at the end of their own wait.
         ///
         /// Keep it below the ``quarantine``: a holder whose try hangs cannot reach the next primary meanwhile.
@@ -111,7 +111,7 @@ extension Redlock {
         /// the same hash tag, as `{order:7}:items` and `{order:7}:total` have. The ``keyPrefix`` must have none.
         public var partitions = 1
 
-        /// Whether the client only looks at locks, so that connecting must store nothing.
+        /// Whether the client only reads locks, so that connecting must store nothing.
         package var isReadOnly = false
 
         /// Whether every exclusive lock gets a fencing token, as for `redlock run --fencing`.
@@ -136,9 +136,11 @@ extension Redlock {
         /// asked for a URL with the option `password-file`; that file is read at the same moments.
         ///
         /// It is called once a minute for each node, and with each reconnect, which tries the last result first.
-        /// A connection to Redis then signs in again, and
-        /// other stores keep their sessions. A node that is down is dialled several times in the first second, and then up to twice a second, so keep a token for as long as
-        /// it is valid. If the closure throws, its last result stays in use; without one, the connection fails with the error's text. After a minute its task is cancelled.
+        /// A connection to Redis then signs in again, and other stores keep their sessions. A node that is down is dialled several
+        /// times in the first second, and then up to twice a second, so cache a token for as long as it is valid.
+        ///
+        /// If the closure throws, its last result stays in use; without one, the connection fails with the error's text. After a
+        /// minute its task is cancelled.
         public var credentials: (@Sendable (_ node: String) async throws -> Credentials?)?
 
         package private(set) var observers: [@Sendable (Event) -> Void] = []
@@ -184,7 +186,7 @@ extension Redlock.Configuration {
     package static let nodeTimeoutLimits: ClosedRange<Duration> = .milliseconds(1) ... .seconds(60)
     package static let shortestMaximumHold = Duration.milliseconds(10)
 
-    /// Converts the settings to the numbers of the engine.
+    /// Converts the settings to the parameters of the engine.
     ///
     /// - Throws: ``RedlockError`` with the code `invalidArgument`, which names the first value that breaks a rule.
     func parameters(nodes: Int) throws(RedlockError) -> Parameters {

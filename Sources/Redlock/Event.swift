@@ -128,7 +128,7 @@ extension Redlock {
         public var votes: [NodeVote] = []
         /// The number of the attempt, from 1; 0 if the event concerns none.
         public var attempt = 0
-        /// The fencing token of an acquired lease, or the number that is offered to the nodes.
+        /// The fencing token of an acquired lease, or the token that is offered to the nodes.
         public var fencingToken: Int64?
         /// How long something lasts from now: a validity, a quarantine, or a pause before the next try.
         public var remaining: Duration?

@@ -1,7 +1,7 @@
 internal import RedlockPlatform
 
 extension Redlock {
-    /// The events of an instance, for logs and metrics. The sequence ends after ``Redlock/shutdown()``. Iterate over it once.
+    /// The events of a client, for logs and metrics. The sequence ends after ``Redlock/shutdown()``. Iterate over it once.
     ///
     /// A slow reader never delays a lock. If the buffer is full, the oldest event is dropped and counted.
     public struct Events: AsyncSequence, Sendable {

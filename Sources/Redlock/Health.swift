@@ -37,7 +37,7 @@ extension Redlock {
         }
     }
 
-    /// The commands of locks that this instance has sent, to all nodes together.
+    /// The commands of locks that this client has sent, to all nodes together.
     package var commandsSent: Int {
         get async {
             var count = 0

@@ -25,7 +25,7 @@ extension Redlock {
     /// }
     /// ```
     ///
-    /// If the calling task is cancelled or the instance is shut down, `body` is cancelled, and when it has returned the lock is
+    /// If the calling task is cancelled or the client is shut down, `body` is cancelled, and when it has returned the lock is
     /// released. A process that waits learns of the release at once, and leads after one round trip.
     ///
     /// The signal of ``withWaitsEnding(when:isolation:_:)`` ends a term in the same way.
@@ -82,6 +82,6 @@ extension Redlock {
 }
 
 extension RedlockError {
-    /// The message of the loss by which a leader steps down. Its lease is extended until the release.
+    /// The message of the loss by which a leader steps down. Its lease is renewed until the release.
     static let steppingDown = "the leader steps down, for a hand-over or a graceful shutdown"
 }

@@ -3,7 +3,7 @@ internal import RedlockPlatform
 
 /// A lease on its way from one process to another; see ``Lease/detach()`` and ``Redlock/adopt(_:autoRenew:)``.
 ///
-/// It is one word of text: `redlock1.TOKEN.TTL.FENCING.RESOURCE.PREFIX.NODES`. The TTL is in milliseconds; the resource, the key
+/// It is one word of text: `redlock1.OWNER.TTL.FENCING.RESOURCE.PREFIX.NODES`. The TTL is in milliseconds; the resource, the key
 /// prefix and a digest of each node's address are in hexadecimal digits.
 ///
 /// **Whoever has it, and may write to the nodes, can end the lease.** Give it to one process only: two that adopt it both hold the
@@ -54,8 +54,8 @@ extension LeaseTicket: LosslessStringConvertible {
         if parts[3] == "-" {
             fencingToken = nil
         } else {
-            guard let number = Int64(parts[3]), number > 0 else { return nil }
-            fencingToken = number
+            guard let token = Int64(parts[3]), token > 0 else { return nil }
+            fencingToken = token
         }
         guard let keyPrefix = Self.bytes(parts[5]), name.count + keyPrefix.count <= Limits.resourceBytes,
             let origin = TicketOrigin(keyPrefix: keyPrefix, nodesText: parts[6])
@@ -188,12 +188,12 @@ extension Redlock {
     public func release(_ ticket: LeaseTicket) async throws(RedlockError) -> Bool {
         let origin = ticket.origin
         let key = origin.keyPrefix + ticket.resource.bytes
-        let looks = await readKeys(at: [key])[0]
-        let votes = zip(await driver(for: key).adminRequest(.release(key: key, ownerID: ticket.ownerID)), looks).map {
-            answers, look -> Vote in
+        let reports = await readKeys(at: [key])[0]
+        let votes = zip(await driver(for: key).adminRequest(.release(key: key, ownerID: ticket.ownerID)), reports).map {
+            answers, report -> Vote in
             if let answer = answers.all.first { return answer.vote }
-            // The probe knows why there is no connection.
-            if case .failure(let failure) = look { return .failed(failure) }
+            // The read has found out why there is no connection.
+            if case .failure(let failure) = report { return .failed(failure) }
             return .failed(answers.failure ?? .timedOut)
         }
         let deleted = votes.count { $0 == .granted }
@@ -220,7 +220,7 @@ extension Redlock {
         let possible = NodeSet(first: keys.count).filter {
             keys[$0] == nil || keys[$0]?.value?.owner?.ownerID == ticket.ownerID
         }
-        return !Quorum(nodes: keys.count, lists: lists).isMetInOneList(by: possible)
+        return !majority.isMetInOneList(by: possible)
     }
 
     private func checkOrigin(of ticket: LeaseTicket) throws(RedlockError) {

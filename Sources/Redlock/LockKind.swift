@@ -70,7 +70,6 @@ extension LockKind where Held == Lease {
     ///
     /// - Parameter minimum: For how long nobody else gets the lock, from its acquisition: zero to 366 days.
     public static func exclusive(holdingAtLeast minimum: Duration) -> LockKind { LockKind(form: .minimumHold(minimum)) }
-
 }
 
 extension LockKind {
@@ -129,7 +128,7 @@ extension LockKind {
         }
     }
 
-    /// Whether a lease in this mode gives all that the kind promises.
+    /// Whether a lease in this mode gives all that the kind guarantees.
     func isCovered(by mode: Mode) -> Bool {
         switch (form, mode) {
         case (.permit(let count), .permit(_, let held)): count == held

@@ -105,11 +105,10 @@ extension NodeVote {
             case .notAsked: (.notAsked, "")
             case .failed(.timedOut): (.timedOut, "")
             case .failed(.stalled): (.timedOut, "timed out, and has not answered since")
-            case .failed(.unreachable(let reason)): (.unreachable, reason)
-            case .failed(.connectionLost(let reason)): (.unreachable, reason)
+            case .failed(.unreachable(let reason)), .failed(.connectionLost(let reason)): (.unreachable, reason)
             case .failed(.errorReply(let text)): (.errorReply, text)
             case .failed(.protocolViolation(let what)): (.errorReply, "unexpected reply: \(what)")
-            case .failed(.implausibleCounter(let number)): (.errorReply, Self.implausible(number))
+            case .failed(.implausibleCounter(let counter)): (.errorReply, Self.implausible(counter))
             case .failed(.overloaded): (.overloaded, "")
             case .failed(.sameServer(let first)): (.sameServer, "the same server as \(name(first))")
             case .failed(.quarantined(let quarantine, let moment)):
@@ -123,8 +122,8 @@ extension NodeVote {
 }
 
 extension NodeVote {
-    private static func implausible(_ number: Int64) -> String {
-        "it reports the fencing counter \(number), which is implausibly high; "
+    private static func implausible(_ counter: Int64) -> String {
+        "it reports the fencing counter \(counter), which is implausibly high; "
             + "see docs/operations/maintenance.md#correcting-a-fencing-counter"
     }
 }

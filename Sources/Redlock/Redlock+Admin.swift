@@ -1,6 +1,6 @@
 package import RedlockCore
 
-// What the module RedlockAdmin needs of an instance: to read keys, and to send commands that belong to no lock request.
+// What the module RedlockAdmin needs of a client: to read keys, and to send commands that belong to no lock request.
 
 extension Redlock {
     /// What each node says about each key, or why it says nothing. It also waits for connections that are being made.

@@ -1,7 +1,7 @@
 internal import RedlockCore
 
 extension Redlock {
-    /// Creates an instance, runs `body` with it, and shuts it down, also if `body` throws.
+    /// Creates a client, runs `body` with it, and shuts it down, also if `body` throws.
     ///
     /// ```swift
     /// try await Redlock.withClient(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"]) { redlock in
@@ -16,7 +16,7 @@ extension Redlock {
     ///   - nodes: 1 to 15 URLs, as in ``init(nodes:configuration:)``.
     ///   - configuration: Times and limits.
     ///   - isolation: The actor that `body` runs on. Default: the caller's.
-    ///   - body: The code that uses the instance.
+    ///   - body: The code that uses the client.
     /// - Returns: The value that `body` returned.
     /// - Throws: The error that `body` threw, or what ``init(nodes:configuration:)`` throws.
     public static func withClient<Value>(
@@ -27,7 +27,7 @@ extension Redlock {
         return try await redlock.shuttingDown { try await body(redlock) }
     }
 
-    /// Waits until `signal` returns or the task is cancelled, and then shuts down. The instance works without it.
+    /// Waits until `signal` returns or the task is cancelled, and then shuts down. The client works without it.
     ///
     /// With swift-service-lifecycle, conform to `Service` by a `run()` that passes `gracefulShutdown`.
     public func run(until signal: () async throws -> Void) async {
@@ -35,7 +35,7 @@ extension Redlock {
         await shutdown()
     }
 
-    /// Waits until the task is cancelled or ``shutdown()`` is called, and returns when the instance is shut down.
+    /// Waits until the task is cancelled or ``shutdown()`` is called, and returns when the client is shut down.
     public func run() async throws {
         await run { await Pause(until: .distantFuture).wait(on: driver) }
     }

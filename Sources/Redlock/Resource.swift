@@ -70,7 +70,7 @@ public struct Resource: Hashable, Sendable {
         return other.names.contains { names.contains($0) }
     }
 
-    /// Whether who holds this holds the other too.
+    /// Whether the holder of this resource holds the other too.
     func includes(_ other: Resource) -> Bool { other.names.allSatisfy { names.contains($0) } }
 }
 

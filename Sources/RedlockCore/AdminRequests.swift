@@ -70,7 +70,8 @@ struct AdminRequests: Sendable {
         }
         let nodes = open[index].nodes
         let hasQuorum = batch.policy.quorum.isMet(by: NodeSet(first: nodes.count).filter { nodes[$0].isSuccess })
-        if open[index].endsAtQuorum && hasQuorum || nodes.allSatisfy({ $0.missing == 0 }) {
+        let hasAllAnswers = nodes.allSatisfy { $0.missing == 0 }
+        if hasAllAnswers || (open[index].endsAtQuorum && hasQuorum) {
             batch.answer(.adminAnswered(id, open.remove(at: index).nodes))
         }
     }

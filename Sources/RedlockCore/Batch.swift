@@ -1,7 +1,7 @@
 /// Inputs that are handled together: their moment, and the directives that result. Every part of the engine is handed it.
 struct Batch: ~Copyable {
     var context: Context
-    /// Whether anybody observes.
+    /// Whether there are observers to report to.
     var reports = false
     var isShuttingDown = false
     /// Swapped in for the batch.
@@ -13,6 +13,10 @@ struct Batch: ~Copyable {
     var policy: Policy { context.policy }
 
     mutating func answer(_ answer: consuming CallerAnswer) { directives.append(.answer(answer)) }
+
+    mutating func send(_ commands: [Command], to node: Int) {
+        for command in commands { directives.append(.send(command, to: node)) }
+    }
 
     @inline(__always)
     mutating func report(_ report: @autoclosure () -> Report) {

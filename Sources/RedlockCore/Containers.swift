@@ -64,10 +64,8 @@ package struct Deque<Element> {
     }
 
     private mutating func grow() {
-        var grown: [Element?] = []
-        grown.reserveCapacity(max(2 * count, 8))
-        for offset in 0..<count { grown.append(ring[position(offset)].take()) }
-        for _ in count..<max(2 * count, 8) { grown.append(nil) }
+        var grown = [Element?](repeating: nil, count: max(2 * count, 8))
+        for offset in 0..<count { grown[offset] = ring[position(offset)].take() }
         ring = grown
         head = 0
     }

@@ -5,7 +5,7 @@ struct Context: ~Copyable {
     var now: Instant
     let policy: Policy
     /// Swapped in for a batch.
-    var generator: any RandomNumberGenerator = NoChance()
+    var generator: any RandomNumberGenerator = PlaceholderGenerator()
     /// Only for explanations.
     var pauses = Pauses()
 
@@ -18,7 +18,7 @@ struct Context: ~Copyable {
 }
 
 /// A placeholder while the generator is lent out.
-private struct NoChance: RandomNumberGenerator {
+private struct PlaceholderGenerator: RandomNumberGenerator {
     mutating func next() -> UInt64 { preconditionFailure("the generator was lent") }
 }
 

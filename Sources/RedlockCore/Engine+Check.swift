@@ -1,6 +1,6 @@
 /// Something that must hold after every batch. Most of them say that two parts of the engine agree.
 package enum Invariant: String, CaseIterable, Sendable {
-    case news = "all news of the nodes is routed"
+    case events = "all news of the nodes is routed"
     case turns = "all turns are taken"
     case changes = "every change of a request is followed up"
     case deadline = "the timer has the deadline of each request"
@@ -32,7 +32,7 @@ extension Engine {
     ///
     /// It reads every request. Script tests and the simulator call it after every batch, and the library does not.
     package func check() -> Invariant? {
-        guard !nodes.hasEvents else { return .news }
+        guard !nodes.hasEvents else { return .events }
         let waiting = requests.waiting
         guard !waiting.hasTurns else { return .turns }
         guard !requests.locks.hasChanges else { return .changes }
@@ -63,7 +63,7 @@ extension Engine {
 }
 
 extension LockSession {
-    /// A holder beside others leaves the head to the next request.
+    /// A shared holder has left its contention, so that the next request can ask.
     fileprivate var standing: Standing? {
         switch machine.state {
         case .idle where [.queued, .overdue].contains(wait): .queued

@@ -11,14 +11,14 @@ package struct Engine: Sendable {
     private var adminRequests = AdminRequests()
     private var pauses = Pauses()
     private var clocks = ClientClocks()
-    private var shutdown = Shutdown.no
+    private var shutdown = Shutdown.notRequested
     /// The finished parts of the last batch, kept for their capacity.
     private var spareParts: [BroadcastPart] = []
     /// Whether to append ``Directive/report(_:)``. It may change at any time.
     package var reports: Bool
 
     private enum Shutdown {
-        case no
+        case notRequested
         /// Waiting for requests to end, and for releases that the group of votes does not track.
         case draining
         case awaitingVotes
@@ -33,7 +33,7 @@ package struct Engine: Sendable {
         nodes = Nodes(count: parameters.nodes, inFlightLimit: parameters.inFlightLimit)
     }
 
-    /// Returns a name for a request that is about to be made; nil if ``Limits/locks`` requests are being served.
+    /// Returns an ID for a request that is about to be made; nil if ``Limits/locks`` requests are being served.
     package mutating func newLock() -> LockID? { requests.newLock() }
 
     /// When the engine next needs ``Input/timer``.
@@ -51,7 +51,7 @@ package struct Engine: Sendable {
         }
     }
 
-    /// Notes that the shell has only now written the commands of the batches since this instant. Their node timeout counts
+    /// Notes that the driver has only now written the commands of the batches since this instant. Their node timeout counts
     /// from now, because a process that is late is not a node that is slow. Validity does not change.
     package mutating func recordLateWrite(batchesSince start: Instant, at now: Instant) {
         nodes.recordLateWrite(since: start, at: now, policy: policy)
@@ -60,7 +60,7 @@ package struct Engine: Sendable {
     /// Handles a batch: inputs that came together, in order. The effect is the same as one by one. It takes the inputs
     /// out of the array, which saves a copy of each.
     ///
-    /// - Parameter wall: The client's wall clock at this instant, in microseconds since 1970; nil if the shell does not
+    /// - Parameter wall: The client's wall clock at this instant, in microseconds since 1970; nil if the driver does not
     ///   read it.
     package mutating func handle(
         _ inputs: inout [Input], at now: Instant, wall: Int64? = nil, using generator: inout any RandomNumberGenerator,
@@ -69,7 +69,7 @@ package struct Engine: Sendable {
         pauses.detectPause(at: now)
         var batch = Batch(
             context: Context(now: now, policy: policy, pauses: pauses), reports: reports,
-            isShuttingDown: shutdown != .no)
+            isShuttingDown: shutdown != .notRequested)
         swap(&batch.context.generator, &generator)
         swap(&batch.directives, &directives)
         swap(&batch.finishedParts, &spareParts)
@@ -190,12 +190,12 @@ extension Engine {
 
 extension Engine {
     private mutating func beginShutdown(effects: inout Effects) {
-        guard shutdown == .no else { return }
+        guard shutdown == .notRequested else { return }
         shutdown = .draining
         effects.batch.isShuttingDown = true
         requests.shutDown(effects: &effects)
         effects.nodes.hurryProbes(at: effects.batch.context)
-        for node in effects.nodes.all { effects.nodes.stopListening(node, &effects.batch) }
+        for node in effects.nodes.all { effects.nodes.stopListening(node, into: &effects.batch) }
     }
 
     /// Whether only votes in flight are left. That moment comes: a lease lasts until its holder releases it or its validity is over, and
@@ -214,7 +214,10 @@ extension Engine {
 
     private mutating func endShutdown(effects: inout Effects) {
         // A release that has timed out meanwhile may have to be awaited for longer.
-        guard isDrained(effects.nodes) else { return shutdown = .draining }
+        guard isDrained(effects.nodes) else {
+            shutdown = .draining
+            return
+        }
         for node in effects.nodes.all { effects.nodes.close(node, into: &effects.batch) }
         routeNodeEvents(effects: &effects)
         shutdown = .done
@@ -238,14 +241,13 @@ extension Engine {
             effects.answer(
                 .adminAnswered(id, AdminRequests.answersAfterShutdown(nodes: effects.nodes.all.count, at: effects.now)))
         case .start, .drop, .release, .beginWork, .cancel, .connected, .handshakeError, .disconnected, .answers,
-            .pushed,
-            .timer, .shutdown, .votesEnded:
+            .pushed, .timer, .shutdown, .votesEnded:
             break
         }
     }
 }
 
-// MARK: - What shells may read
+// MARK: - What drivers may read
 
 extension Engine {
     package var quorum: Quorum { policy.quorum }

@@ -37,7 +37,7 @@ struct ContentionID: Hashable, Sendable {
     static let none = ContentionID(index: 0, generation: .max)
 }
 
-/// A name for an admin request, which the shell chooses.
+/// A name for an admin request, which the driver chooses.
 package struct AdminRequestID: Hashable, Sendable {
     package let number: UInt64
 

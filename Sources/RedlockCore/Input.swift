@@ -1,4 +1,4 @@
-/// An input of the engine. The shell passes it in, with the time.
+/// An input of the engine. The driver passes it in, with the time.
 package enum Input: Sendable {
     /// Dial the nodes.
     case start
@@ -30,7 +30,7 @@ package enum Input: Sendable {
     case answers(node: Int, ConnectionID, [Answer])
     /// A message or an answer on a subscription connection.
     case pushed(node: Int, ConnectionID, Push)
-    /// ``Engine/nextDeadline`` has come. `receivedUntil`: the shell has passed in the answers that arrived by this instant.
+    /// ``Engine/nextDeadline`` has come. `receivedUntil`: the driver has passed in the answers that arrived by this instant.
     /// It may have been delayed since, so no command times out whose deadline is later.
     case timer(receivedUntil: Instant = .distantFuture)
     /// Refuse requests that wait, inform holders, and close once every lease is released or over.
@@ -39,7 +39,7 @@ package enum Input: Sendable {
     case votesEnded
 }
 
-/// What the engine asks the shell to do, in this order.
+/// What the engine asks the driver to do, in this order.
 package enum Directive: Sendable {
     case connect(node: Int, ConnectionID)
     /// Close the connection. `discardUnsent`: drop bytes that have not left this machine. If they were sent later, they
@@ -61,7 +61,7 @@ package enum Directive: Sendable {
     case endParts([BroadcastPart])
     case answer(CallerAnswer)
     case report(Report)
-    /// Pass ``Input/votesEnded`` as soon as all parts of all broadcasts are over. The shell keeps the only record of them.
+    /// Pass ``Input/votesEnded`` as soon as all parts of all broadcasts are over. The driver keeps the only record of them.
     case awaitVotes
     /// The engine is shut down, and nothing follows.
     case closed
@@ -93,7 +93,7 @@ package enum CallerAnswer: Sendable {
     case stepsDown(LockID)
     /// No quorum is known to have the rest of the minimum hold. ``released(_:)`` follows.
     case minimumHoldNotKept(LockID)
-    /// A quorum confirmed the release, or the result of every node is known. The lock's number is free.
+    /// A quorum confirmed the release, or the result of every node is known. The request is over.
     case released(LockID)
     /// Whether the lease is forgotten; if not, it was not held any more.
     case detached(LockID, wasHeld: Bool)
@@ -107,7 +107,7 @@ package enum Report: Sendable {
     case vote(LockID, node: Int, Vote)
     /// A fencing token was too low; this one is offered to these nodes.
     case raised(LockID, number: Int64, nodes: NodeSet)
-    /// The request is queued behind this many requests of its process, or stands behind so many in the nodes' queues, with the holder.
+    /// This many requests are ahead, counting the holder: in this process, or in the nodes' wait queues.
     case queued(LockID, behind: Int)
     /// `waited`: the time since the request.
     case refused(LockID, Refusal, retryAt: Instant?, waited: Nanoseconds)
@@ -158,5 +158,4 @@ package enum Outage: Hashable, Sendable {
     case refused
 
     var reported: Outage { self == .refused ? .unreachable : self }
-
 }

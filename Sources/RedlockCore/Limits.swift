@@ -53,8 +53,8 @@ package enum Limits {
     /// How long an attempt may wait for capacity at the nodes although its request has less time to wait, in node timeouts.
     package static let timeoutsInBacklog: Int64 = 4
 
-    /// Instants in a renewal interval over which first extensions are spread. Leases that share an instant share a write.
-    package static let extensionInstants: Int64 = 64
+    /// Instants in a renewal interval over which first renewals are spread. Leases that share an instant share a write.
+    package static let renewalInstants: Int64 = 64
 
     /// How long after its batch a command may be written before its node gets that time back.
     package static let lateWrite = Nanoseconds.milliseconds(1)
@@ -106,7 +106,7 @@ package enum Limits {
     static let recentReleases = 16_384
     static let recentReleaseAge = Nanoseconds.seconds(10)
 
-    /// How many elements a reused array keeps room for after a large batch.
+    /// How many elements a reused array keeps capacity for after a large batch.
     @usableFromInline package static let keptElements = 1_024
     /// The same in bytes, for the commands that one turn of the driver has gathered to send.
     package static let keptBytes = 65_536
@@ -115,7 +115,7 @@ package enum Limits {
     /// a server that is started so often does not come back under its old run ID.
     package static let recentServers = 8
 
-    /// How late a shell may call an engine before this counts as a pause. Timers are up to 44 ms late on a machine that
+    /// How late a driver may call an engine before this counts as a pause. Timers are up to 44 ms late on a machine that
     /// is not busy.
     package static let shortestPause = Nanoseconds.milliseconds(50)
 
@@ -127,7 +127,7 @@ package enum Limits {
     package static let callsPerTimer = 8
 
     /// Timer inputs in a row after which the engine is still due. After this many, the engine makes no progress: the
-    /// shell backs off and reports it.
+    /// driver backs off and reports it.
     package static let idleTimers = 16
 
     /// The pause between two timer inputs of an engine that makes no progress, doubled from the first to the longest.
@@ -161,24 +161,24 @@ package enum Limits {
 extension Limits {
     /// The highest fencing token, 2^52 + 2^51. Clients propose no higher one, and nodes store no higher one.
     ///
-    /// It leaves 2^51 numbers for raises, which go up by one: at a million grants of one resource a second, these last
+    /// It leaves 2^51 tokens for raises, which go up by one: at a million grants of one resource a second, these last
     /// 71 years. It is below 2^53, so that Lua, JSON and JavaScript keep every digit.
     package static let highestFencingToken: Int64 = (1 << 52) + (1 << 51)
 
-    /// The highest number that is proposed from a clock: 2^52 µs, the year 2112. A clock with a higher reading is not
-    /// believed, because one broken clock would use up all numbers. Higher numbers are for raises, which go up by one.
+    /// The highest token that is proposed from a clock: 2^52 µs, the year 2112. A higher reading is capped,
+    /// because one broken clock would use up all tokens. Higher tokens are for raises, which go up by one.
     package static let fencingProposal: Int64 = 1 << 52
 
-    /// How far a number above ``fencingProposal`` may be above the numbers that other nodes know. If those nodes have
-    /// missed more grants than this, a correct number counts as implausible.
+    /// How far a counter above ``fencingProposal`` may exceed the counters of other nodes. If those nodes have
+    /// missed more grants than this, a correct counter counts as implausible.
     package static let fencingCountersMissed: Int64 = 65_536
 
-    /// Whether a number is above what clocks propose, or near enough to confirm such a number.
-    static func isNearClocksEnd(_ number: Int64) -> Bool { number > fencingProposal - fencingCountersMissed }
+    /// Whether a counter is above what clocks propose, or near enough to confirm such a counter.
+    static func isNearClocksEnd(_ counter: Int64) -> Bool { counter > fencingProposal - fencingCountersMissed }
 
-    /// The most raises of one attempt. One is enough unless a node answers late with a still higher number.
+    /// The most raises of one attempt. One is enough unless a node answers late with a still higher counter.
     package static let fencingRaises: UInt32 = 3
 
-    /// The most keys whose highest number a client remembers. It forgets the older half first.
+    /// The most keys whose fencing counter a client remembers. It forgets the older half first.
     package static let fencingCountersRemembered = 8_192
 }

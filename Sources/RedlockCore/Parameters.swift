@@ -1,4 +1,4 @@
-/// The parameters of an engine. The shell has checked them.
+/// The parameters of an engine. The driver has checked them.
 package struct Parameters: Sendable {
     /// How many nodes there are. A node that is in two lists counts once.
     package var nodes: Int

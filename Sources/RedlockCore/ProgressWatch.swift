@@ -1,7 +1,7 @@
 /// Notices an engine that asks for a timer input and is still due after it, again and again. That is an error of the
 /// engine.
 ///
-/// A shell that followed such an engine would use a whole core. So the shell asks this watch when to pass the next
+/// A driver that followed such an engine would use a whole core. So the driver asks this watch when to pass the next
 /// timer input.
 package struct ProgressWatch: Sendable {
     /// Timer inputs in a row after which the engine was still due.
@@ -34,6 +34,6 @@ package struct ProgressWatch: Sendable {
         return !isReported
     }
 
-    /// When the shell must pass the next timer input to an engine with this deadline.
+    /// When the driver must pass the next timer input to an engine with this deadline.
     package func wakeTime(for deadline: Instant) -> Instant { max(deadline, pausedUntil) }
 }

@@ -66,10 +66,10 @@ package struct WallClockReading: Hashable, Sendable {
         self.at = at
     }
 
-    /// What the wall clock would read now if nobody had set it. A clock that is far off is believed within bounds only.
+    /// What the wall clock would read now if nobody had set it. The result is clamped to the range of proposals.
     func microseconds(at now: Instant) -> Int64 {
-        let believed = min(max(microseconds, 1), Limits.fencingProposal)
-        return min(believed + max((now - at).count, 0) / 1_000, Limits.fencingProposal)
+        let clamped = min(max(microseconds, 1), Limits.fencingProposal)
+        return min(clamped + max((now - at).count, 0) / 1_000, Limits.fencingProposal)
     }
 }
 
@@ -174,7 +174,7 @@ package struct ExtensionRefusal: Hashable, Sendable {
 /// Why a lease ends without a release. Reported once, and before the end of validity if that is possible.
 package struct Loss: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
-        /// The end of validity is near, and no extension was won.
+        /// The end of validity is near, and no renewal has succeeded.
         case notExtended
         /// Validity is over, because this process was stopped, or did not get to run.
         case expired
@@ -199,7 +199,7 @@ package struct Loss: Hashable, Sendable {
 
     package var reason: Reason
     package var validUntil: Instant
-    /// The votes of the last extension that failed, or else of the attempt that acquired the lease, including late
+    /// The votes of the last renewal that failed, or else of the attempt that acquired the lease, including late
     /// answers. After a pause, only votes on commands that were sent after it; the others are pending.
     package var votes: [Vote]
     /// The shortest time for which this process did not run since a quorum last granted; nil if that did not matter.
@@ -214,7 +214,7 @@ package enum Risk: Int, Hashable, Comparable, Sendable {
     /// Exactly a quorum of nodes has the key, though there are more nodes. If one of them fails, the lease cannot be
     /// extended. The time for repairs is over: ``Rules/repairTime(ttl:nodeTimeout:)``.
     case noSpareNode
-    /// An extension failed, or half of the TTL has passed without one.
+    /// A renewal failed, or half of the TTL has passed without one.
     case notExtended
     /// The client's wall clock gained on its boot clock. The lease may be over, until a quorum has confirmed it.
     case clockGained

@@ -45,7 +45,7 @@ package struct Nanoseconds: Hashable, Comparable, Sendable {
 
 /// A moment on the client's monotonic clock, which goes on while the machine is suspended.
 ///
-/// It counts nanoseconds since an origin that the shell chooses, so instants of two processes cannot be compared.
+/// It counts nanoseconds since an origin that the driver chooses, so instants of two processes cannot be compared.
 package struct Instant: Hashable, Comparable, Sendable {
     package var nanoseconds: Int64
 

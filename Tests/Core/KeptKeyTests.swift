@@ -151,7 +151,7 @@ import Testing
 
     @Test("Digits that begin two owner IDs break no lock")
     func ambiguousDigits() {
-        #expect(throws: Break.AmbiguousToken.self) { try Break([1], keys("12."), lists: [], digits: "00") }
+        #expect(throws: Break.AmbiguousOwnerID.self) { try Break([1], keys("12."), lists: [], digits: "00") }
     }
 
     @Test("A node cannot offer a permit that does not exist")

@@ -42,12 +42,12 @@ import Testing
             $0.nodes.unsubscribe(from: [], on: NodeSet(0), isLast: true, into: &$0.batch)
         }
         all["a node is distrusted before its next vote is counted"] = {
-            $0.nodes.stopListening(0, &$0.batch)
+            $0.nodes.stopListening(0, into: &$0.batch)
             _ = $0.nodes.match(.granted, of: 0, on: $0.connection, isWanted: { _ in true }, into: &$0.batch)
         }
         all["time-outs are counted one by one"] = {
             var timer = $0.nodes.beginTimer(of: 0)
-            $0.nodes.stopListening(0, &$0.batch)
+            $0.nodes.stopListening(0, into: &$0.batch)
             _ = $0.nodes.handleNextDue(&timer, isHolding: false, into: &$0.batch)
         }
         all["a resource has one contention"] = { _ = $0.contentions.add(Contention(key: $0.key)) }

@@ -141,7 +141,7 @@ import Testing
         for keptKey in [KeptKey.nothing, .lock(milliseconds: 1)] {
             _ = session.submit(entry(.release(keeping: keptKey)))
         }
-        #expect(session.releasesInFull.map(\.verb) == [.release()])
+        #expect(session.releasesWithSource.map(\.verb) == [.release()])
     }
 
     @Test("A node gets no question while it is away, stalled or full, or while no lease is held")

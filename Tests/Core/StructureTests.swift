@@ -13,7 +13,7 @@ import Testing
                 return engine.check()
             }
             let empty = script.engine
-            #expect(found { $0.nodes.stopListening(0, &$1) } == .news)
+            #expect(found { $0.nodes.stopListening(0, into: &$1) } == .events)
             script.acquire(wait: .seconds(60))
             script.refuse(0)
             let dialling = script.engine

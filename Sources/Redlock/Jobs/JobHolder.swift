@@ -2,7 +2,7 @@ internal import RedlockCore
 internal import RedlockIO
 package import RedlockJobs
 
-/// The shell of a `JobMachine`: it asks the nodes for the machine, and reports what the machine has decided.
+/// The driver of a `JobMachine`: it asks the nodes for the machine, and reports what the machine has decided.
 package struct JobHolder<Held: Lease>: Sendable {
     /// The pause before the nodes are asked for the record again.
     private static var retryInterval: Nanoseconds { .milliseconds(200) }

@@ -49,7 +49,6 @@ package struct JobRequest: Sendable {
         guard let next = rules.run.times?.next, now >= next, let run = try? timetable?.run(at: now) else { return }
         rules.run = run.run
     }
-
 }
 
 extension Duration {

@@ -81,6 +81,7 @@ extension Lease {
     fileprivate var endedEarly: RedlockError {
         RedlockError(.lost, "the lease ended before the work did", resource: resource)
     }
+
     /// Starts a timer that tells the holder to stop. The lease is still renewed.
     fileprivate func stop(after limit: Duration) -> Pause {
         let reason = RedlockError(.timeLimitExceeded, "time limit of \(limit) exceeded", resource: resource)

@@ -79,7 +79,6 @@ package struct TimeZoneRules: Sendable {
         guard types.allSatisfy(offsets.indices.contains) else { return nil }
         return [(.min, offsets[0])] + zip(times, types).map { ($0, offsets[$1]) }
     }
-
 }
 
 extension ArraySlice<UInt8> {

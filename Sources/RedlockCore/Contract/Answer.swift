@@ -1,8 +1,8 @@
 /// What a node says to one ``Command``, in the same terms for every store.
 package enum Answer: Hashable, Sendable {
-    /// The node did it. If a fencing token was offered, the node accepted that very number.
+    /// The node did it. If a fencing token was offered, the node accepted that token.
     case granted
-    /// The key is ours, but the node has this fencing token, which is not lower than the offered one.
+    /// The key is ours, but the node has this fencing counter, which is not lower than the offered token.
     case tooLow(Int64)
     /// The key is another client's, or is kept for a waiter.
     ///

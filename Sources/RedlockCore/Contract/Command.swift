@@ -66,8 +66,8 @@ package struct Command: Hashable, Sendable {
 
     var isRecordChange: Bool { if case .replaceRecord = operation { true } else { false } }
 
-    /// Whether a node's answer is a vote. A node whose clock or role has changed must not vote, so both are asked for
-    /// before.
+    /// Whether a node's answer is a vote. A node whose clock or role has changed must not vote, so the client checks
+    /// both before such a command.
     var isVote: Bool { !isRelease && !isRepair }
 
     /// Whether it leaves a key behind that must be released.
@@ -92,7 +92,7 @@ extension Command {
     /// The suffix of every key that holds a fencing counter.
     package static let counterSuffix = ":fencing"
 
-    /// The key of a node's low-water mark: a number that is at least as high as every number that was deleted on the node.
+    /// The key of a node's low-water mark: at least as high as every fencing counter that was deleted on the node.
     ///
     /// There is one low-water mark for all resources, whatever prefix a client puts before their names. Two clients that build
     /// one key in two ways must find the same low-water mark.

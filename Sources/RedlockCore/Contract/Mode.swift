@@ -28,7 +28,7 @@ package enum Mode: Hashable, Sendable {
     }
 }
 
-/// A mode as a node keeps it: what a request in a wait queue waits for, and what the holders of shared holders have.
+/// A mode as a node keeps it: what a request in a wait queue waits for, and what shared holders hold.
 ///
 /// Readers pass readers, and requests for permits pass each other while there are enough.
 package enum Want: Hashable, Sendable, CustomStringConvertible {
@@ -70,7 +70,7 @@ package enum Want: Hashable, Sendable, CustomStringConvertible {
     /// Nil unless it is a permit.
     package var permits: Int? { if case .permit(let count) = self { Int(count) } else { nil } }
 
-    /// So many holders, for messages.
+    /// A count of holders in words, for messages.
     package func holders(_ count: Int) -> String {
         switch self {
         case .whole: "\(count) holders"

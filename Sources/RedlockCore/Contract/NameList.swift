@@ -33,8 +33,3 @@ extension Command {
     /// The names of the resources that it is for: one, or several.
     package var names: [[UInt8]] { mode == .several ? NameList.names(in: key) : [key] }
 }
-
-extension AcquireRequest {
-    /// The names that it locks.
-    var names: [[UInt8]] { mode == .several ? NameList.names(in: key) : [key] }
-}

@@ -34,15 +34,16 @@ package struct NodeFacts: Hashable, Sendable {
         self.record = record
     }
 
-    /// Facts of a store whose restarts lose nothing. Its locks are in doubt only if its record is that of another server.
+    /// Facts of a store whose restarts lose nothing. It may have lost locks only if its record is that of another server.
     package init(name: String, durableAs incarnation: String, clock: Nanoseconds?, record: String?) {
         self.init(name: name, incarnation: incarnation, clock: clock, record: record)
         isDurable = true
     }
 
-    /// The record, if it is valid and holds for this incarnation. A server without a known incarnation is taken at its record.
+    /// The record, if it is valid and holds for this incarnation. If the incarnation is unknown, any valid record holds.
     package var ownRecord: NodeRecord? {
-        record.flatMap { NodeRecord($0) }.flatMap { $0.incarnation == incarnation ?? $0.incarnation ? $0 : nil }
+        guard let text = record, let stored = NodeRecord(text) else { return nil }
+        return incarnation == nil || incarnation == stored.incarnation ? stored : nil
     }
 
     /// Something that an operator should know about a server, as text.

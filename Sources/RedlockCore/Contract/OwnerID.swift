@@ -64,7 +64,7 @@ package struct OwnerID: Hashable, Sendable {
         body(Self.digits(of: low))
     }
 
-    /// All eight digits at once, one byte each. One after the other, they took a twentieth of a cycle.
+    /// All eight digits at once, one byte each. Converting them one by one costs 5 % of an acquire and release.
     private static func digits(of word: UInt32) -> UInt64 {
         var nibbles = UInt64(word)
         nibbles = (nibbles | nibbles << 16) & 0x0000_ffff_0000_ffff

@@ -6,14 +6,14 @@
 package enum StoredValue: Hashable, Sendable {
     /// The label is empty if the holder does not name itself.
     case lock(OwnerID, label: String)
-    /// Holders beside each other: readers, or holders of permits. The key only names the kind; the shared holders are beside it.
+    /// Readers, or holders of permits. The key only names the kind; the holders are stored separately.
     case sharedHolders(Want, [SharedHolder])
     /// Nobody holds the lock. The node keeps it for the head of its wait queue.
     case reserved
     /// The value of another client.
     case other([UInt8])
 
-    /// One of the holders beside each other.
+    /// A reader, or the holder of a permit.
     package struct SharedHolder: Hashable, Sendable {
         package var ownerID: OwnerID
         package var label: String

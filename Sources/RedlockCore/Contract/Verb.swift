@@ -7,7 +7,7 @@ package enum Verb: Hashable, Sendable {
     case extend(milliseconds: Int64)
     /// If the key is missing, set it. If it holds our owner ID, raise its expiry to the TTL. Answers: `granted`, `refused`.
     case repair(milliseconds: Int64)
-    /// If the key holds our owner ID, accept the fencing token if it is higher than the node's. Answers: `granted`, `tooLow`,
+    /// If the key holds our owner ID, accept the fencing token if it is above the node's counter. Answers: `granted`, `tooLow`,
     /// `refused`, `missing`.
     case raise(to: Int64)
     /// If the key holds our owner ID, delete it, or replace it by the kept key. Answers: `released`, `missing`; with a kept key
@@ -40,7 +40,7 @@ package enum Question: Hashable, Sendable {
     case clock
     /// The ``NodeFacts`` of the handshake. To ask for them again on an open connection is a probe.
     case identity
-    /// The holders of the key, its expiry, its fencing token and its subscribers.
+    /// The holders of the key, its expiry, its fencing counter and its subscribers.
     case key
     /// The ``VersionedValue`` under the key, and its expiry. Its answer is `key` too.
     case value

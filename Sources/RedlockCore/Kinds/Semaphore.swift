@@ -4,14 +4,15 @@
 /// lock over a quorum, and an attempt asks for one. The rule: *a request passes waiters for the same semaphore while there is a free
 /// permit for each, and asks next for a permit that most nodes have called free.*
 struct FreePermits: Sendable {
+    /// For each permit, the number of nodes that report it free. Empty before the first report.
     private var counts: [UInt8] = []
-    /// The permits whose holders the attempts just before have found.
+    /// The permits that the previous attempts found held on a quorum. A minority may still report them free, which is ignored.
     var held: [UInt16] = []
 
-    mutating func add(_ free: [Bool]) {
-        counts = free.indices.map {
-            (counts.isEmpty ? 0 : counts[$0]) + (free[$0] && !held.contains(UInt16($0)) ? 1 : 0)
-        }
+    /// Counts the report of one node, which says for each permit whether it is free.
+    mutating func add(_ isFree: [Bool]) {
+        if counts.isEmpty { counts = Array(repeating: 0, count: isFree.count) }
+        for permit in isFree.indices where isFree[permit] && !held.contains(UInt16(permit)) { counts[permit] += 1 }
     }
 
     /// Whether a permit may be free on a quorum, given the number of nodes that have not refused.
@@ -31,7 +32,7 @@ struct FreePermits: Sendable {
 struct ReleasedPermit: Sendable {
     private var last: (key: [UInt8], mode: Mode)?
 
-    mutating func note(_ request: AcquireRequest) {
+    mutating func remember(_ request: AcquireRequest) {
         if case .permit = request.mode { last = (request.key, request.mode) }
     }
 

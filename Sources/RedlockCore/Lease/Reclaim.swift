@@ -31,7 +31,7 @@ struct Reclaim {
 
     /// What to do with the node's vote on a renewal.
     ///
-    /// - Parameter verb: What the node has answered; nil if it did not answer.
+    /// - Parameter verb: The verb that the vote answers; nil if the node did not answer.
     func action(for vote: Vote, on verb: Verb?, at context: borrowing Context) -> Action {
         guard isAllowed else {
             // The key was set after the quarantine, so another holder may have come and gone.

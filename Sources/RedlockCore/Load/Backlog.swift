@@ -82,7 +82,7 @@ struct Backlog: Sendable {
         if let (due, index) = renewals.first {
             let lostAt = locks[index].machine.lease.lossInstant(context.policy)
             let ttl = locks[index].machine.lease.ttl
-            // Renewals are urgent after half of their time. So a process gets new leases only while half of its speed keeps the old ones.
+            // Renewals are urgent after half of their time. So new leases are acquired only while half of the capacity suffices for renewals.
             let isUrgent = due - now < now - locks[index].keys.latest.start
             if attempts.count == 0 || isUrgent || !wasLastTurnRenewal {
                 wasLastTurnRenewal = true
@@ -115,13 +115,13 @@ extension Backlog {
     /// Moves the first renewal of one of many leases to an earlier instant. Otherwise leases that were acquired together would be
     /// renewed together for as long as they are held.
     ///
-    /// - Parameter group: The leases of one group share an instant, and so a write. The next group has one that is far from all before.
+    /// - Parameter group: The leases of one group share an instant, and so a write. Successive groups get instants far apart.
     static func staggerFirstRenewal(of machine: inout LockMachine, group: Int) {
         let nextRenewal = machine.lease.nextRenewal
         guard nextRenewal < .distantFuture else { return }
-        let step = max(Rules.renewalInterval(ttl: machine.lease.ttl).count / Limits.extensionInstants, 1)
+        let step = max(Rules.renewalInterval(ttl: machine.lease.ttl).count / Limits.renewalInstants, 1)
         // 40 is near the golden section of the 63 earlier instants, and has no factor in common with 63.
-        let earlier = Int64(group) * 40 % (Limits.extensionInstants - 1)
+        let earlier = Int64(group) * 40 % (Limits.renewalInstants - 1)
         machine.advanceRenewal(to: Instant(nanoseconds: (nextRenewal.nanoseconds / step - earlier) * step))
     }
 }

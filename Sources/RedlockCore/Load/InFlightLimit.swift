@@ -1,4 +1,4 @@
-/// How many commands may wait for one node before new attempts and extensions wait in this process.
+/// How many commands may wait for one node before new attempts and renewals wait in this process.
 ///
 /// A command's node timeout runs while the command is queued behind others at the node. So the in-flight limit grows only while
 /// that queue takes a small part of the timeout, and it shrinks when a command times out.

@@ -30,31 +30,16 @@ struct Listener: Sendable {
 
     var isReady: Bool { if case .ready = phase { true } else { false } }
 
-    /// When ``onTimer(at:)`` must next be called.
+    /// When the dial times out, or the next one begins.
     var deadline: Instant {
         switch phase {
-        case .connecting(_, let deadline): deadline
-        case .backingOff(let until): until
+        case .connecting(_, let end), .backingOff(let end): end
         case .idle, .ready: .distantFuture
         }
     }
 }
 
 extension Listener {
-    enum TimerStep: Hashable, Sendable {
-        case connect
-        /// The connection was not made in time: close it.
-        case giveUp(ConnectionID)
-    }
-
-    func handleTimer(at now: Instant) -> TimerStep? {
-        switch phase {
-        case .connecting(let connection, let deadline) where deadline <= now: .giveUp(connection)
-        case .backingOff(let until) where until <= now: .connect
-        case .idle, .connecting, .ready, .backingOff: nil
-        }
-    }
-
     mutating func connect(_ connection: ConnectionID, at context: borrowing Context) {
         precondition(self.connection == nil, "a node has one subscription connection")
         phase = .connecting(connection, deadline: context.now + context.parameters.connectTimeout)

@@ -36,11 +36,12 @@ struct NodeSession: Sendable {
         return context.now < expectedBack ? max(trustedFrom, expectedBack) : .distantFuture
     }
 
-    /// Whether a shutdown has to wait for something that is no vote in flight.
+    /// Whether a shutdown has to wait for a write that no broadcast tracks.
     ///
     /// - Parameter includingLate: Whether a release that has timed out is awaited too, because the link may still hold it back.
     func awaitsReleases(includingLate: Bool) -> Bool {
-        if recentReleases.watchEnd != nil { return true }
+        let awaitsReplication = recentReleases.watchEnd != nil
+        if awaitsReplication { return true }
         let awaitsLate = includingLate && owed.hasTriesLeft
         if awaitsLate, owed.count > 0 { return true }
         return inFlight.hasUnawaitedWrites(includingTimedOut: awaitsLate)
@@ -140,7 +141,7 @@ extension NodeSession {
     }
 
     /// The unanswered releases that the node may refuse because it lacks their script, with the source of the script.
-    var releasesInFull: [Command] {
+    var releasesWithSource: [Command] {
         (0..<inFlight.all.count).compactMap {
             var command = inFlight.all[$0].command
             guard command.isRelease, command.scriptMode == .digest else { return nil }
@@ -349,7 +350,7 @@ extension NodeSession {
         case confirmationTimedOut
         /// Check again whether the server has its vote under another name.
         case resolveAlias
-        /// Read the node's clock, or ask what the server is.
+        /// Read the node's clock, or probe the server.
         case send(Command)
     }
 

@@ -32,7 +32,7 @@ struct Nodes: Sendable {
     private var sessions: [NodeSession]
     private var subscriptions: Subscriptions
     /// Nodes that were reported because they deny notifications.
-    private var denying = NodeSet()
+    private var denyingNotifications = NodeSet()
     /// A node may accept a connection, and still deny the acquires on it.
     private var connectionDenials: Denials
     private var acquireDenials: Denials
@@ -119,7 +119,7 @@ extension Nodes {
         all.filter { sessions[$0].grantsFrom(for: workload, at: context) <= instant }
     }
 
-    /// When an attempt can win again, after reconnects, quarantines and recoveries. It is now if one can, or if no end is in sight.
+    /// When an attempt can win again, after reconnects, quarantines and recoveries. It is now if one can, or if no end is expected.
     func interruptionEnd(for workload: Workload, at context: borrowing Context) -> Instant {
         func canWin(at instant: Instant) -> Bool {
             grantQuorum(at: instant, policy: context.policy).isMet(by: granting(workload, by: instant, at: context))
@@ -130,6 +130,7 @@ extension Nodes {
         }
         return changes.filter { (context.now ..< .distantFuture).contains($0) && canWin(at: $0) }.min() ?? context.now
     }
+
     func owedReleases(of node: Int) -> Int { sessions[node].owed.count }
 
     /// Reads the clocks that have not been read lately.
@@ -186,23 +187,21 @@ extension Nodes {
             disconnect(node, reason: "another server answers on this connection", kind: .turnedAway, into: &batch)
         case .success(let facts):
             let before = sessions[node].trust.memory
-            for command in sessions[node].recordProbe(facts, sentAt: sentAt, in: &batch) {
-                batch.directives.append(.send(command, to: node))
-            }
-            followDataLoss(of: node, since: before, into: &batch)
+            let followUps = sessions[node].recordProbe(facts, sentAt: sentAt, in: &batch)
+            batch.send(followUps, to: node)
+            handleDataLoss(of: node, since: before, into: &batch)
             sendQueued(to: node, isWanted: isWanted, into: &batch)
         }
     }
 
     /// Acts on a loss of data, if a handshake or a probe has shown one. Releases go first, because their keys may block reclaims.
-    private mutating func followDataLoss(of node: Int, since before: NodeMemory, into batch: inout Batch) {
+    private mutating func handleDataLoss(of node: Int, since before: NodeMemory, into batch: inout Batch) {
         guard sessions[node].trust.memory.loss != before.loss else { return }
         recoveryEnd = max(recoveryEnd, sessions[node].trust.memory.recoveryEnd(batch.policy))
         post(.availabilityChanged, of: node)
         guard hasLostData(node, since: before.changeSeenAt) else { return }
-        for release in sessions[node].repeatReleases(at: batch.context) {
-            batch.directives.append(.send(release, to: node))
-        }
+        let releases = sessions[node].repeatReleases(at: batch.context)
+        batch.send(releases, to: node)
         post(.lostData, of: node)
     }
 
@@ -314,7 +313,7 @@ extension Nodes {
         return (asked, failed)
     }
 
-    /// Matches an answer with the oldest command in flight. Returns nil if it concerns no other part.
+    /// Matches an answer with the oldest command in flight, and returns that command and its vote; nil if there is no vote to count.
     ///
     /// - Parameter isWanted: Whether a command that has to be sent again is still of use. If not, it could come after its own
     ///   release: an acquire would leave a key, and the answer to a renewal would look like a lost key.
@@ -329,39 +328,51 @@ extension Nodes {
             disconnect(node, reason: "it sent an unexpected reply", kind: .unreachable, into: &batch)
             return nil
         }
-        let isLate = sessions[node].isStalled
-        let sent = sessions[node].takeAnswered(at: batch.context)
-        if isLate, !sessions[node].isStalled {
-            batch.report(.answersAgain(node: node))
-            post(.availabilityChanged, of: node)
-        }
-        if answer.errorKind == .unknownScript, isWanted(sent.purpose),
-            let again = sessions[node].resend(sent, isLate: isLate, at: batch.context)
+        let hasTimedOut = sessions[node].isStalled
+        let sent = takeAnswered(from: node, into: &batch)
+
+        let needsSource = answer.errorKind == .unknownScript
+        if needsSource, isWanted(sent.purpose),
+            let withSource = sessions[node].resend(sent, isLate: hasTimedOut, at: batch.context)
         {
-            batch.directives.append(.send(again, to: node))
+            batch.directives.append(.send(withSource, to: node))
             return nil
         }
-        if !isLate { batch.endPart(of: sent.broadcast, on: node) }
-        guard !learn(from: answer, to: sent, of: node, isWanted: isWanted, into: &batch) else { return nil }
+        // A time-out has ended the part already.
+        if !hasTimedOut { batch.endPart(of: sent.broadcast, on: node) }
+
+        let isConsumed = updateNode(node, with: answer, to: sent, isWanted: isWanted, into: &batch)
+        if isConsumed { return nil }
         if case .adminRequest = sent.purpose {
-            // The admin request has counted the time-out in its place.
-            if isLate { return nil }
+            // The admin request has counted the time-out instead of this answer.
+            if hasTimedOut { return nil }
         } else if case .failed(let error) = answer, error.kind == .replica {
             // The vote comes after the end of the connection, so that its request waits for the reconnect.
             disconnect(node, reason: Handshake.replica, kind: .turnedAway, into: &batch)
             post(.failed(sent.purpose, error.failure), of: node)
             return nil
         }
-        return (
-            sent.content,
-            sessions[node].trust.vote(for: answer, to: sent.content, sentAt: sent.sentAt, at: batch.context)
-        )
+        let vote = sessions[node].trust.vote(for: answer, to: sent.content, sentAt: sent.sentAt, at: batch.context)
+        return (sent.content, vote)
     }
 
-    /// Notes what an answer says about the node itself. Returns true if it says nothing else.
+    /// Removes the oldest command in flight, and reports if its answer ends a stall.
     @inline(__always)
-    private mutating func learn(
-        from answer: Answer, to sent: PendingCommand, of node: Int, isWanted: (Purpose) -> Bool, into batch: inout Batch
+    private mutating func takeAnswered(from node: Int, into batch: inout Batch) -> PendingCommand {
+        let wasStalled = sessions[node].isStalled
+        let answered = sessions[node].takeAnswered(at: batch.context)
+        if wasStalled, !sessions[node].isStalled {
+            batch.report(.answersAgain(node: node))
+            post(.availabilityChanged, of: node)
+        }
+        return answered
+    }
+
+    /// Records what an answer says about the node itself. Returns true if no request awaits the answer: for a clock sample, a probe, or
+    /// this client's write of the node record.
+    @inline(__always)
+    private mutating func updateNode(
+        _ node: Int, with answer: Answer, to sent: PendingCommand, isWanted: (Purpose) -> Bool, into batch: inout Batch
     ) -> Bool {
         switch sent.command.operation {
         case .ask(.clock):
@@ -389,7 +400,7 @@ extension Nodes {
 // MARK: - Capacity
 
 extension Nodes {
-    /// Whether an attempt or an extension may begin: a quorum has capacity in its in-flight limits, or waiting would not give it capacity.
+    /// Whether an attempt or a renewal may begin: a quorum is below its in-flight limits, or waiting would not help.
     /// So a slow minority does not set the pace, and an outage is reported at once.
     ///
     /// - Parameter waitsForStalled: Whether to wait for stalled nodes too. Otherwise one stall would fail a whole backlog.
@@ -405,13 +416,12 @@ extension Nodes {
             }
         }
         return policy.quorum.isMet(by: free) || !policy.quorum.isMet(by: free.union(busy))
-
     }
 
     /// When the first dials of this process end at the latest; nil if they have ended.
     var firstDialsDeadline: Instant? { sessions.lazy.compactMap(\.dialer.firstDialDeadline).max() }
 
-    /// The votes of an attempt or an extension that was never sent, because too few nodes had capacity.
+    /// The votes of an attempt or a renewal that was never sent, because too few nodes had capacity.
     var failuresWithoutCapacity: [NodeFailure] { all.map { ($0, sessions[$0].failureWithoutCapacity) } }
 }
 
@@ -461,13 +471,13 @@ extension Nodes {
             let before = sessions[node].trust.memory
             carryOut(
                 sessions[node].open(connection, facts: facts, isWanted: isWanted, in: &batch), on: node, into: &batch)
-            followDataLoss(of: node, since: before, into: &batch)
+            handleDataLoss(of: node, since: before, into: &batch)
             pending.append((node, .listen))
         }
     }
 
     private mutating func carryOut(_ flush: NodeSession.Flush, on node: Int, into batch: inout Batch) {
-        for command in flush.send { batch.directives.append(.send(command, to: node)) }
+        batch.send(flush.send, to: node)
         for entry in flush.unwanted { batch.endPart(of: entry.broadcast, on: node) }
         for (entry, failure) in flush.failed { pending.append((node, .unanswered(entry, failure))) }
     }
@@ -494,7 +504,7 @@ extension Nodes {
             batch.report(.disconnected(node: node, reason: reason, retryAt: until))
         }
         // The cause may have ended the other connection too, and nothing would show that.
-        stopListening(node, &batch)
+        stopListening(node, into: &batch)
         for _ in 0..<end.droppedReleases { batch.report(.releaseDropped(node: node)) }
         for entry in end.undecided { pending.append((node, .unanswered(entry, end.failure))) }
     }
@@ -519,7 +529,7 @@ extension Nodes {
     /// Closes a node for good. Its unanswered commands fail.
     mutating func close(_ node: Int, into batch: inout Batch) {
         // Nobody will be there to send them again.
-        for release in sessions[node].releasesInFull { batch.directives.append(.send(release, to: node)) }
+        batch.send(sessions[node].releasesWithSource, to: node)
         disconnect(node, reason: "shut down", kind: .unreachable, discardUnsent: false, into: &batch)
         sessions[node].close()
     }
@@ -556,14 +566,14 @@ extension Nodes {
         case .unsubscribed: break
         case .refused(let text):
             post(.subscription(subscriptions[node].takeRefused(), isConfirmed: false), of: node)
-            if !denying.contains(node) { batch.report(.notificationsDenied(node: node, reason: text)) }
-            denying.insert(node)
+            if !denyingNotifications.contains(node) { batch.report(.notificationsDenied(node: node, reason: text)) }
+            denyingNotifications.insert(node)
         }
     }
 
     /// Dials a subscription connection, if it is of use and the node's other connection is ready.
     private mutating func listen(_ node: Int, into batch: inout Batch) {
-        guard subscriptions.areWanted, case .ready = sessions[node].dialer.phase, sessions[node].trust.alias == nil,
+        guard subscriptions.areWanted, sessions[node].dialer.isReady, sessions[node].trust.alias == nil,
             subscriptions[node].phase == .idle
         else { return }
         dialListener(node, into: &batch)
@@ -580,7 +590,7 @@ extension Nodes {
         post(.subscriptionsLost, of: node)
     }
 
-    mutating func stopListening(_ node: Int, _ batch: inout Batch) {
+    mutating func stopListening(_ node: Int, into batch: inout Batch) {
         if let connection = subscriptions[node].connection {
             batch.directives.append(.stopListening(node: node, connection))
         }
@@ -592,7 +602,7 @@ extension Nodes {
 // MARK: - Time
 
 extension Nodes {
-    /// - Parameter isHolding: Whether a lease is held. If so, the timer also reads the node's clock and looks at its server.
+    /// - Parameter isHolding: Whether a lease is held. If so, the timer also reads the node's clock and probes its server.
     func deadline(of node: Int, isHolding: Bool, policy: Policy) -> Instant {
         sessions[node].deadline(isHolding: isHolding, policy: policy)
     }
@@ -647,15 +657,15 @@ extension Nodes {
     }
 
     mutating func handleSubscriptionsTimer(_ batch: inout Batch) {
-        if subscriptions.expire(at: batch.now) { for node in all { stopListening(node, &batch) } }
-        for node in all {
-            switch subscriptions[node].handleTimer(at: batch.now) {
-            case .connect where !subscriptions.areWanted: subscriptions[node].close(at: batch.now)
-            case .connect: dialListener(node, into: &batch)
-            case .giveUp(let connection):
-                batch.directives.append(.stopListening(node: node, connection))
+        if subscriptions.expire(at: batch.now) { for node in all { stopListening(node, into: &batch) } }
+        for node in all where subscriptions[node].deadline <= batch.now {
+            if let timedOutDial = subscriptions[node].connection {
+                batch.directives.append(.stopListening(node: node, timedOutDial))
                 backOffListener(node, into: &batch)
-            case nil: break
+            } else if subscriptions.areWanted {
+                dialListener(node, into: &batch)
+            } else {
+                subscriptions[node].close(at: batch.now)
             }
         }
     }

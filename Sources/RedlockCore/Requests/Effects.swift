@@ -11,7 +11,7 @@ struct Effects: ~Copyable {
         _modify { yield &batch.context }
     }
 
-    /// See ``Nodes/broadcast(_:to:purpose:for:in:)``.
+    /// See ``Nodes/broadcast(_:to:purpose:for:into:)``.
     @discardableResult
     mutating func send(_ command: Command, to targets: NodeSet, purpose: Purpose, for workload: Workload = .request)
         -> (asked: NodeSet, failed: [NodeFailure])

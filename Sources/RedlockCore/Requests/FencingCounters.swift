@@ -1,6 +1,6 @@
-/// The highest number that this client has proposed or seen, by key.
+/// The highest fencing token that this client has proposed or seen, by key.
 ///
-/// Forgetting a number is safe, because the nodes refuse a number that is too low. It costs a second round trip.
+/// Forgetting one is safe, because the nodes refuse a token that is too low. It costs a second round trip.
 struct FencingCounters: Sendable {
     private var recent: [[UInt8]: Int64] = [:]
     private var older: [[UInt8]: Int64] = [:]
@@ -12,18 +12,18 @@ struct FencingCounters: Sendable {
         max(recent[key] ?? 0, older[key] ?? 0)
     }
 
-    /// Returns the number that an attempt begins with; nil if the request wants no token. With a number from the clock, tokens go on
-    /// rising even if nodes have lost their counters. A number that this client has seen is never proposed again.
+    /// Returns the token that an attempt proposes; nil if the request wants none. Because it comes from the clock, tokens go on
+    /// rising even if nodes have lost their counters. A token that this client has seen is never proposed again.
     mutating func propose(for request: AcquireRequest, at now: Instant) -> Int64? {
         guard let clock = request.wallClock?.microseconds(at: now) else { return nil }
-        let number = min(max(clock, highest(of: request.key) + 1), Limits.highestFencingToken)
-        remember(number, of: request.key)
-        return number
+        let token = min(max(clock, highest(of: request.key) + 1), Limits.highestFencingToken)
+        remember(token, of: request.key)
+        return token
     }
 
-    mutating func remember(_ number: Int64, of key: [UInt8]) {
-        precondition(number <= Limits.highestFencingToken, "no number above the limit is remembered")
-        let highest = max(number, highest(of: key))
+    mutating func remember(_ token: Int64, of key: [UInt8]) {
+        precondition(token <= Limits.highestFencingToken, "no number above the limit is remembered")
+        let highest = max(token, highest(of: key))
         if recent[key] == nil, recent.count >= Limits.fencingCountersRemembered / 2 {
             older = recent
             recent = [:]

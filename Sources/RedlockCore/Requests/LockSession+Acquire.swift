@@ -9,10 +9,10 @@ extension LockSession {
     }
 
     /// Sends `SET key ownerID NX PX ttl` to all nodes, or the script that also heeds waiters and fencing.
-    mutating func acquire(_ how: Verb.Acquisition, effects: inout Effects) -> Outcome? {
-        machine.beginAttempt(as: effects.newOwnerID(), proposedToken: how.proposedToken, at: effects.context)
-        refusals.beginAttempt(isExplained: how != .plain)
-        var command = command(.acquire(milliseconds: request.ttl.millisecondsRoundedUp, how))
+    mutating func acquire(_ acquisition: Verb.Acquisition, effects: inout Effects) -> Outcome? {
+        machine.beginAttempt(as: effects.newOwnerID(), proposedToken: acquisition.proposedToken, at: effects.context)
+        refusals.beginAttempt(isExplained: acquisition != .plain)
+        var command = command(.acquire(milliseconds: request.ttl.millisecondsRoundedUp, acquisition))
         command.entry = queue?.entry
         // An attempt may be refused before a command is sent again, and would then lack its queue entry on that node. An uncontended
         // first attempt does not load its script, because it would overtake a release that has to be sent again.

@@ -22,7 +22,7 @@ extension LockSession {
         carryOut(machine.recordRenewalFailures(sent.failed, at: &effects.context), effects: &effects)
     }
 
-    /// - Parameter verb: What the node has answered; nil if it did not answer.
+    /// - Parameter verb: The verb that the vote answers; nil if the node did not answer.
     mutating func recordRenewalVote(_ vote: Vote, on verb: Verb?, from node: Int, round: UInt32, effects: inout Effects)
     {
         guard let reclaim = Reclaim(on: node, for: self, effects: effects) else {

@@ -44,7 +44,7 @@ extension Requests {
 
     mutating func release(_ lock: LockID, effects: inout Effects) {
         guard let index = locks.index(of: lock) else { return }
-        releasedPermit.note(locks[index].request)
+        releasedPermit.remember(locks[index].request)
         locks[index].release(effects: &effects)
     }
 
@@ -90,7 +90,7 @@ extension Requests {
                 locks[index].wait = .overdue
                 hurryHead(of: index, at: effects.context)
             case .refuse(let refusal): locks[index].refuse(refusal, effects: &effects)
-            case .refuseBesideHolder(let holder):
+            case .refuseBehindHolder(let holder):
                 let votes: [Vote] = locks[holder].machine.attempt.tally.votes.map {
                     $0 == .granted ? .heldByAnother : .notAsked
                 }
@@ -120,8 +120,9 @@ extension Requests {
             locks[index].machine.attempt.number > 0 || locks[index].request.mode != .exclusive
             || locks[index].queue != nil || waiting.isListening(for: index)
         if isContended { locks[index].prepareContendedAttempt(releasedPermit: &releasedPermit, effects: &effects) }
-        let how: Verb.Acquisition = token.map { .fenced(proposedToken: $0) } ?? (isContended ? .contended : .plain)
-        followUp(locks[index].acquire(how, effects: &effects), of: index, effects: &effects)
+        let unfenced: Verb.Acquisition = isContended ? .contended : .plain
+        let acquisition: Verb.Acquisition = token.map { .fenced(proposedToken: $0) } ?? unfenced
+        followUp(locks[index].acquire(acquisition, effects: &effects), of: index, effects: &effects)
     }
 
     private mutating func failWithoutCapacity(_ index: Int, effects: inout Effects) {
@@ -145,8 +146,10 @@ extension Requests {
         case nil: return
         case .granted:
             // Renewals are staggered only if there are more leases than the smallest in-flight limit can renew at once.
-            let few = effects.policy.parameters.inFlightLimit.lowerBound
-            if locks.heldCount >= few { Backlog.staggerFirstRenewal(of: &locks[index].machine, group: index / few) }
+            let groupSize = effects.policy.parameters.inFlightLimit.lowerBound
+            if locks.heldCount >= groupSize {
+                Backlog.staggerFirstRenewal(of: &locks[index].machine, group: index / groupSize)
+            }
             waiting.recordGrant(index, isShared: locks[index].request.mode.hasSharedHolders, at: effects.context)
             if locks[index].request.stepsDown { waiting.listen(for: index, effects: &effects) }
         case .refused(let refusal): waiting.recordRefusal(index, refusal: refusal)
@@ -229,7 +232,7 @@ extension Requests {
         case .availabilityChanged: updateInterruptions(effects)
         case .listening: waiting.subscribeAll(on: node, effects: &effects)
         case .subscriptionsLost: waiting.forgetSubscriptions(on: node)
-        case .subscription(let id?, isConfirmed: false): waiting.forgetSubscriptions(on: node, of: id)
+        case .subscription(let id?, isConfirmed: false): waiting.forgetSubscription(of: id, on: node)
         case .subscription(let id, _):
             // A notification before the subscription was not received.
             if let head = id.flatMap(waiting.head) { notify(head, by: node, effects: &effects) }
@@ -309,7 +312,7 @@ extension Requests {
 // MARK: - Time
 
 extension Requests {
-    /// Calls the requests that are due. A request that stays due is set aside, so that the others get their call and the shell gets its
+    /// Calls the requests that are due. A request that stays due is set aside, so that the others get their call and the driver gets its
     /// thread back.
     mutating func handleTimer(effects: inout Effects) {
         waiting.handleTimer(effects: &effects)
@@ -332,7 +335,7 @@ extension Requests {
             takeTurns(effects: &effects)
             applyChanges(effects: &effects)
         }
-        // Put them back on the timer. The shell's `ProgressWatch` notices if they stay due.
+        // Put them back on the timer. The driver's `ProgressWatch` notices if they stay due.
         for index in setAside.compactMap(locks.index) { locks.markChanged(index) }
     }
 

@@ -29,7 +29,9 @@ struct Obstacles: Sendable {
         if let remaining, remaining < .forever { firstExpiry = min(firstExpiry, now + remaining + Self.expiryMargin) }
         if remaining == .forever { permanent.insert(node) }
         switch (obstacle, mode) {
-        case (.waiter, _): return isKeptForWaiter = true
+        case (.waiter, _):
+            isKeptForWaiter = true
+            return
         case (.name(let position), .several): heldNames.append(position)
         case (.permitTaken(let free), .permit(_, let count)) where free.count == count: freePermits.add(free)
         default: break

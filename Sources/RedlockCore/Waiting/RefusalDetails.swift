@@ -41,7 +41,8 @@ struct RefusalDetails: Sendable {
         if quorum.isOutOfReach(without: obstacles.permanent) { return .permanentKey }
         if let count = otherPermits.counts.mostCommon(by: { $0 }) {
             let isConfirmed = quorum.isOutOfReach(without: otherPermits.nodes)
-            guard tally.isComplete || isConfirmed && Set(otherPermits.counts).count == 1 else { return nil }
+            let nodesAgree = Set(otherPermits.counts).count == 1
+            guard tally.isComplete || (isConfirmed && nodesAgree) else { return nil }
             if isConfirmed { return .otherPermits(count) }
         }
         // It is an outage, and not contention, if a quorum is out of reach whatever the others say.
@@ -110,11 +111,16 @@ extension RefusalDetails {
         return machine.state == .idle && awaitsNotification && machine.attempt.tally.refused.contains(node)
     }
 
-    /// Chooses the permit for the next attempt. While the votes are split, it remembers the permits that were found held.
+    /// Chooses the permit for the next attempt.
+    ///
+    /// While some permit may be free, a refusal counts as split votes, and the request tries one permit after the other. It remembers
+    /// those that turn out to be held, so that the search ends. Any other outcome starts the search anew.
     mutating func choosePermit(of count: UInt16, after previous: UInt16, at context: inout Context) -> UInt16 {
-        if splits == 0 {
+        let isNewSearch = splits == 0
+        let isPreviousHeld = obstacles.haveQuorum(context.policy.quorum)
+        if isNewSearch {
             obstacles.freePermits.held = []
-        } else if obstacles.haveQuorum(context.policy.quorum) {
+        } else if isPreviousHeld {
             obstacles.freePermits.held.append(previous)
         }
         return obstacles.freePermits.choose(of: count, random: context.random())

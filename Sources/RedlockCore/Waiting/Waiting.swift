@@ -13,7 +13,7 @@ struct Waiting: Sendable {
         /// Its wait in the queue is over, and it has left. It gets the last refusal of the requests ahead.
         case refuse(Refusal)
         /// The same, while the request with this index holds the lock.
-        case refuseBesideHolder(Int)
+        case refuseBehindHolder(Int)
     }
 
     enum Member: Sendable {
@@ -73,7 +73,7 @@ extension Waiting {
         while members.count <= index { members.append(.none) }
         guard case .none = members[index] else { preconditionFailure("a request joins once") }
         precondition(vacated.isEmpty, "the last input has been settled")
-        // Rarely, that request is alone with another resource. A contention does it no harm.
+        // If the digests collide, the other request is for another resource. A contention does it no harm.
         if let other = uncontended[key.shortDigest] { _ = makeContention(for: Int(other), at: context.now) }
         guard let entry = contentions.index(of: key) else {
             members[index] = .alone(key, isHeld: false)
@@ -100,7 +100,8 @@ extension Waiting {
         case .contending(let entry, let queued?):
             if contentions[Int(entry)].queue.remove(queued).isOverdue { contentions[Int(entry)].overdueCount -= 1 }
         case .contending(let entry, nil):
-            (contentions[Int(entry)].head, contentions[Int(entry)].isHeld) = (nil, false)
+            contentions[Int(entry)].head = nil
+            contentions[Int(entry)].isHeld = false
             vacated.append(Int(entry))
         }
         members[index] = .none
@@ -153,16 +154,18 @@ extension Waiting {
 
     /// Ends the wait of a queued request. If nothing is known yet, its answer follows when the head has one.
     mutating func endWait(of index: Int) {
-        guard case .contending(let short, let queued?) = member(index), case let entry = Int(short) else { return }
+        guard case .contending(let storedEntry, let queued?) = member(index) else { return }
+        let entry = Int(storedEntry)
         if contentions[entry].isHeld, let holder = contentions[entry].head {
-            turns.append((index, .refuseBesideHolder(holder)))
+            turns.append((index, .refuseBehindHolder(holder)))
         } else if var refusal = contentions[entry].latestRefusal {
             refusal.attempts = 0
             refusal.ahead = .contender
             refusal.pause = nil
             turns.append((index, .refuse(refusal)))
         } else {
-            guard !exchange(&contentions[entry].queue[queued].isOverdue, with: true) else { return }
+            guard !contentions[entry].queue[queued].isOverdue else { return }
+            contentions[entry].queue[queued].isOverdue = true
             contentions[entry].overdueCount += 1
             return turns.append((index, .overdue))
         }
@@ -233,10 +236,12 @@ extension Waiting {
         }
     }
 
-    /// Forgets the subscriptions on a node: of one contention, or of all.
-    mutating func forgetSubscriptions(on node: Int, of id: ContentionID? = nil) {
-        let indices = id.map { id in contentions.index(of: id).map { [$0] } ?? [] } ?? contentions.listening
-        for index in indices { contentions[index].subscribed?.remove(node) }
+    mutating func forgetSubscriptions(on node: Int) {
+        for index in contentions.listening { contentions[index].subscribed?.remove(node) }
+    }
+
+    mutating func forgetSubscription(of id: ContentionID, on node: Int) {
+        if let index = contentions.index(of: id) { contentions[index].subscribed?.remove(node) }
     }
 
     /// The heads that a message about this name concerns.
@@ -285,13 +290,15 @@ extension Waiting {
     /// Where a request stands in its contention; nil if it is in none.
     func standing(of index: Int) -> Standing? {
         switch member(index) {
-        case .none: nil
+        case .none: return nil
         case .alone(let key, let isHeld):
-            uncontended[key.shortDigest] != Int32(index) || contentions.index(of: key) != nil
-                ? nil : isHeld ? .held : .asking
-        case .contending(let entry, let queued?): contentions[Int(entry)].queue[queued].index == index ? .queued : nil
+            guard uncontended[key.shortDigest] == Int32(index), contentions.index(of: key) == nil else { return nil }
+            return isHeld ? .held : .asking
+        case .contending(let entry, let queued?):
+            return contentions[Int(entry)].queue[queued].index == index ? .queued : nil
         case .contending(let entry, nil):
-            contentions[Int(entry)].head != index ? nil : contentions[Int(entry)].isHeld ? .held : .asking
+            guard contentions[Int(entry)].head == index else { return nil }
+            return contentions[Int(entry)].isHeld ? .held : .asking
         }
     }
 

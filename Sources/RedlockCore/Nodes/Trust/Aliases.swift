@@ -83,13 +83,11 @@ struct ServerNames: Sendable {
 
     /// Until when both are names of one server; nil if they are not now.
     func shared(with other: ServerNames, at now: Instant) -> Instant? {
-        var end: Instant?
-        for server in servers {
-            guard let match = other.servers.first(where: { $0.name == server.name }) else { continue }
-            let until = min(server.until, match.until)
-            if until > now { end = max(end ?? until, until) }
+        let ends: [Instant] = servers.compactMap { server in
+            let match = other.servers.first { $0.name == server.name }
+            return match.map { min(server.until, $0.until) }
         }
-        return end
+        return ends.filter { $0 > now }.max()
     }
 }
 

@@ -6,7 +6,7 @@
 /// bounds for it. While the clock keeps to the allowance, the offset never rises. So the lowest offset is kept: gains
 /// by steps, or by a rate that is a little too high, then add up, however often the clock is sampled.
 struct ClockWatch: Sendable {
-    /// The shortest time between two samples, except before extensions.
+    /// The shortest time between two samples, except before renewals.
     static let interval = Nanoseconds.seconds(1)
 
     /// Lower and upper bound of the clock offset.
@@ -28,9 +28,9 @@ struct ClockWatch: Sendable {
     /// The best guess of the node's clock minus ours; nil before the first answer. Only the order in the wait queues depends on it.
     private(set) var offset: Nanoseconds?
     /// When the node last answered a sample, with a time or an error.
-    var answeredAt = Instant(nanoseconds: Int64.min / 2)
+    var answeredAt = Instant.distantPast
 
-    var due: Instant { lastSample.map { $0 + Self.interval } ?? Instant(nanoseconds: Int64.min / 2) }
+    var due: Instant { lastSample.map { $0 + Self.interval } ?? Instant.distantPast }
 
     mutating func recordSampleSent(at now: Instant) {
         lastSample = now
@@ -40,7 +40,9 @@ struct ClockWatch: Sendable {
     mutating func estimate(wall: Nanoseconds, sentAt: Instant, at now: Instant) {
         let least = wall.count - now.nanoseconds
         let most = wall.count - sentAt.nanoseconds
-        offset = Nanoseconds(min(max(offset?.count ?? least + (most - least) / 2, least), most))
+        let midpoint = least + (most - least) / 2
+        let guess = offset?.count ?? midpoint
+        offset = Nanoseconds(min(max(guess, least), most))
     }
 
     struct Jump: Hashable, Sendable {
@@ -127,7 +129,6 @@ extension NodeTrust {
         }
         return quarantine
     }
-
 }
 
 extension Rules {
@@ -140,7 +141,7 @@ extension Rules {
     /// How long a node is quarantined whose wall clock gained this much on ours beyond the allowed rate; nil if the gain is
     /// within the allowance.
     ///
-    /// As long as a lease lasts its key gains room: the gain that is allowed by the end, and has not happened yet. So
+    /// A key has a margin: the gain that is allowed until its expiry, and has not happened yet. So
     /// only keys with little time left can end too early. A small step quarantines the node for a short time, and longer locks
     /// are in no danger.
     ///
