@@ -2,7 +2,7 @@ package import RedlockCore
 
 /// The commands that take a lock away from one holder, made from the nodes' reports.
 package struct Break: Sendable {
-    package struct AmbiguousToken: Error {}
+    package struct AmbiguousOwnerID: Error {}
 
     /// The holder's name on most nodes.
     package let label: String
@@ -12,16 +12,16 @@ package struct Break: Sendable {
     /// Nil if no node has an owner ID that begins with the digits.
     ///
     /// - Parameter keys: What each node says; nil for a node that did not answer.
-    package init?(_ key: [UInt8], _ keys: [KeyReport?], lists: [NodeSet], digits: String) throws(AmbiguousToken) {
+    package init?(_ key: [UInt8], _ keys: [KeyReport?], lists: [NodeSet], digits: String) throws(AmbiguousOwnerID) {
         func ownerIDs(_ values: [StoredValue]) -> Set<OwnerID> {
             Set(values.compactMap { $0.owner?.ownerID }.filter { $0.description.utf8.starts(with: digits.utf8) })
         }
         let values = keys.compactMap { $0?.value }
         let held = ownerIDs(LockReport(keys, lists: lists).holders)
         let found = held.isEmpty ? ownerIDs(values.flatMap(\.holders)) : held
-        guard found.count <= 1 else { throw AmbiguousToken() }
+        guard found.count <= 1 else { throw AmbiguousOwnerID() }
         // Of very many readers, the nodes list only some. A whole owner ID needs no list.
-        let isListCut = keys.contains { $0?.holderCount ?? 0 > Limits.reportedHolders }
+        let isListCut = keys.contains { ($0?.holderCount ?? 0) > Limits.reportedHolders }
         guard let ownerID = found.first ?? (isListCut ? OwnerID(digits.utf8) : nil) else { return nil }
 
         let entries = values.compactMap { value in value.holders.first { $0.owner?.ownerID == ownerID } }

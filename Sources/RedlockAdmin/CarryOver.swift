@@ -24,7 +24,7 @@ package enum CarryOver: Hashable, Sendable {
             return
         }
         func nodes(lasting time: Nanoseconds) -> NodeSet {
-            report.nodes.filter { keys[$0]?.remaining ?? .zero >= time }
+            report.nodes.filter { (keys[$0]?.remaining ?? .zero) >= time }
         }
         // For how long clients are kept out. Fewer nodes than a quorum do that, if the others are too few or away.
         let times = report.nodes.compactMap { keys[$0].map { min($0.remaining, Limits.copiedKeyTime) } }

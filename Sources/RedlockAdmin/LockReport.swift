@@ -68,7 +68,7 @@ package struct LockReport: Hashable, Sendable {
         let holders = owners.filter { quorum.isMetInOneList(by: $0.nodes) }
         self.holders = holders.compactMap(\.value)
         state = .free
-        name(holders.isEmpty ? owners : holders, keys: keys)
+        selectOwner(among: holders.isEmpty ? owners : holders, keys: keys)
         let counts = keys.compactMap { $0?.holderCount }.filter { $0 > Limits.reportedHolders }
         holderCount = holders.isEmpty ? 0 : counts.max() ?? holders.count
         for waiter in keys.flatMap({ $0?.waiters ?? [] }).sorted(by: { $0.order < $1.order })
@@ -104,8 +104,8 @@ package struct LockReport: Hashable, Sendable {
         }
     }
 
-    /// Names the owner with keys on most nodes.
-    private mutating func name(_ owners: [Owner], keys: [KeyReport?]) {
+    /// Sets ``value``, ``nodes`` and ``key`` from the owner with keys on most nodes.
+    private mutating func selectOwner(among owners: [Owner], keys: [KeyReport?]) {
         guard let most = owners.max(by: { $0.nodes.count < $1.nodes.count }) else { return }
         value = most.value
         nodes = most.nodes

@@ -117,7 +117,7 @@ public struct LockStatus: Hashable, Sendable {
     public let permits: Int?
     /// How many nodes have a key of ``owner``.
     package let keys: Int
-    /// How long this state lasts if no client does anything; holders extend their leases. Nil in the states `free` and `unclear`,
+    /// How long this state lasts if no client does anything; holders renew their leases. Nil in the states `free` and `unclear`,
     /// and if keys have no expiry.
     ///
     /// - `held`: until a quorum of keys is gone. The holder's own validity ends a little earlier.
@@ -144,7 +144,7 @@ extension LockStatus {
     /// - Parameters:
     ///   - keys: What each node says, or why it says nothing.
     ///   - lists: See `Parameters.lists`.
-    ///   - votes: Makes a vote of a node's failure.
+    ///   - vote: Makes a vote of a node's failure.
     init(
         of resource: Resource, keys: [Result<KeyReport, Vote.Failure>], nodes names: [String], lists: [NodeSet],
         vote: (Vote.Failure, Int) -> NodeVote
@@ -164,11 +164,13 @@ extension LockStatus {
         holders = report.holders.map { Owner($0) }
         holderCount = report.holderCount
         waiters = report.waiters.map { Waiter($0) }
-        (kind, permits) =
-            switch report.key {
-            case .sharedHolders(let want, _): (Kind(want), want.permits)
-            case .lock, .reserved, .other, nil: (.exclusive, nil)
-            }
+        if case .sharedHolders(let want, _) = report.key {
+            kind = Kind(want)
+            permits = want.permits
+        } else {
+            kind = .exclusive
+            permits = nil
+        }
         hasWaitingWriter = report.hasWaitingWriter
         self.keys = report.nodes.count
         remaining = report.state == .free || report.state == .unclear ? nil : Self.duration(report.remaining)
@@ -248,18 +250,18 @@ extension LockStatus.Waiter: CustomStringConvertible {
 extension LockStatus: CustomStringConvertible {
     /// One line: `'invoice:42' is held by web-3 (pid 4711), owner 9f86d081884c, for another 7.2 s, on 4 of 5 nodes`.
     public var description: String {
-        let of = "\(keys) of \(nodes.count) nodes"
+        let someNodes = "\(keys) of \(nodes.count) nodes"
         let time = remaining.map { "for another \(Self.seconds($0))" }
         let who = state == .held ? describeHolders(by: \.description) : owner?.description ?? ""
         return switch state {
         case .held:
-            "'\(resource)' is held by \(who), \(time ?? "with no expiry"), on \(of)"
+            "'\(resource)' is held by \(who), \(time ?? "with no expiry"), on \(someNodes)"
                 + (hasWaitingWriter ? "; a writer is waiting, so new readers are refused" : "")
         case .reserved:
             "nobody holds '\(resource)'; it is reserved for \(waiters.first?.description ?? "a client that waits")"
         case .free: "'\(resource)' is free"
         case .leftover:
-            "'\(resource)' is free; \(of) have a key of \(who), whose attempt is under way or has died; "
+            "'\(resource)' is free; \(someNodes) have a key of \(who), whose attempt is under way or has died; "
                 + (remaining.map { "it expires in \(Self.seconds($0))" } ?? "it has no expiry")
         case .split:
             "nobody holds '\(resource)', and \(kind == .exclusive ? "nobody can" : "some clients cannot") acquire it "
@@ -267,7 +269,7 @@ extension LockStatus: CustomStringConvertible {
                 + ": several attempts share the nodes"
         default:
             "it is not known who holds '\(resource)': \(answers) of \(nodes.count) nodes answered"
-                + (owner == nil ? "" : "; \(of) have a key of \(who)")
+                + (owner == nil ? "" : "; \(someNodes) have a key of \(who)")
         }
     }
 
@@ -290,7 +292,8 @@ extension LockStatus: CustomStringConvertible {
 extension [LockStatus.Owner] {
     /// The first few, and how many more there are.
     package func listed(of total: Int? = nil, _ text: (Element) -> String) -> String {
-        let (shown, count) = (Swift.min(3, count), total ?? count)
-        return prefix(shown).map(text).joined(separator: ", ") + (count > shown ? " and \(count - shown) more" : "")
+        let shown = Swift.min(3, count)
+        let omitted = (total ?? count) - shown
+        return prefix(shown).map(text).joined(separator: ", ") + (omitted > 0 ? " and \(omitted) more" : "")
     }
 }

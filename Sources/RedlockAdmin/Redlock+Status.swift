@@ -43,8 +43,8 @@ extension Redlock {
 // MARK: - Taking a lock away
 
 extension Redlock {
-    /// The least number of digits that ``breakLock(_:ownerID:ifHolder:)`` takes.
-    private static let tokenDigits = 8...40
+    /// How many digits of an owner ID ``breakLock(_:ownerID:ifHolder:)`` takes.
+    private static let ownerIDDigits = 8...40
 
     /// Takes a lock away from a holder that does not release it. For operators, when nobody can stop the holder.
     ///
@@ -59,19 +59,19 @@ extension Redlock {
     ///   - digits: The owner ID of the lease, as ``status(of:)`` has it, or at least its first 8 digits.
     ///   - holder: If it is given, the lock is only taken away if the holder's name contains this text. Not empty.
     /// - Returns: How many nodes deleted the key; 0 if no node that answered has a key with this owner ID. Nodes that cannot be reached
-    ///   now delete it when this instance next connects to them.
+    ///   now delete it when this client next connects to them.
     /// - Throws: `RedlockError` with the code `heldByAnother` if the holder has another name, or with `invalidArgument` if the
     ///   resource, the owner ID or the holder is invalid, or if several owner IDs on the nodes begin with these digits.
     public func breakLock(
         _ resource: some ResourceConvertible, ownerID digits: String, ifHolder holder: String? = nil
     ) async throws(RedlockError) -> Int {
         let resource = resource.lockResource
-        guard Self.tokenDigits.contains(digits.utf8.count),
+        guard Self.ownerIDDigits.contains(digits.utf8.count),
             digits.utf8.allSatisfy({ (0x30...0x39).contains($0) || (0x61...0x66).contains($0) })
         else {
             throw RedlockError(
                 .invalidArgument,
-                "the owner ID has \(Self.tokenDigits.lowerBound) to \(Self.tokenDigits.upperBound) digits, 0 to 9 and a to f",
+                "the owner ID has \(Self.ownerIDDigits.lowerBound) to \(Self.ownerIDDigits.upperBound) digits, 0 to 9 and a to f",
                 resource: resource)
         }
         guard holder?.isEmpty != true else {

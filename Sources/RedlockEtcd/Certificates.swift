@@ -1,7 +1,6 @@
 #if Etcd
 internal import RedlockIO
 internal import RedlockPlatform
-internal import RedlockPlatform
 
 /// The contents of the files of ``TLSSettings``. libcurl would read the files on the event loop.
 struct Certificates: Sendable {
@@ -29,6 +28,7 @@ struct Certificates: Sendable {
         guard (1...fileBytes).contains(bytes.count) else {
             throw EtcdFailure(text: "\(path.printable) must have 1 to \(fileBytes) bytes")
         }
+        // A copy, so that the cache does not keep the unused capacity.
         return bytes.map { $0 }
     }
 }

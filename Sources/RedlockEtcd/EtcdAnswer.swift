@@ -10,7 +10,7 @@ struct EtcdFailure: Error, Hashable, Sendable {
     /// Nil unless etcd answered. Then nothing was done, and other requests may succeed.
     var errorKind: NodeError.Kind?
     var isLeaseMissing = false
-    /// The owner ID of the client is over, or etcd has forgotten it.
+    /// The client's auth token has expired, or etcd has forgotten it.
     var isSignedOut = false
     /// The cluster does not check users yet.
     var hasNoUsers = false
@@ -20,7 +20,7 @@ struct EtcdFailure: Error, Hashable, Sendable {
 
 /// Reads what the gateway answered to a request.
 enum EtcdAnswer {
-    /// - Parameter status: That of HTTP.
+    /// - Parameter status: The HTTP status.
     static func read(_ body: [UInt8], status: Int) -> Result<JSON, EtcdFailure> {
         guard let value = try? JSON(parsing: body), case .object = value else {
             guard !body.starts(with: "CommonName of client".utf8) else {
@@ -33,14 +33,14 @@ enum EtcdAnswer {
             let advice = status == 404 ? "; if it is etcd, start it with enable-grpc-gateway" : ""
             return .failure(EtcdFailure(text: "this is not the JSON gateway of etcd: HTTP status \(status)\(advice)"))
         }
-        // Part of an endless response, where it follows the status.
+        // A streamed response has sent its HTTP status already, so it reports errors in its body.
         if let error = value["error"], case .object = error {
             return .failure(failure(error, code: error.integer("grpc_code") ?? error.integer("code")))
         }
         return status == 200 ? .success(value) : .failure(failure(value, code: value.integer("code")))
     }
 
-    /// - Parameter code: That of gRPC.
+    /// - Parameter code: The gRPC status code.
     private static func failure(_ answer: JSON, code: Int64?) -> EtcdFailure {
         // Versions before 3.6 repeat the message as `error`.
         guard case .string(let text)? = answer["message"] ?? answer["error"], let code else {

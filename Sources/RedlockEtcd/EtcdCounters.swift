@@ -3,26 +3,26 @@ internal import RedlockJSON
 package import RedlockIO
 package import RedlockCore
 
-/// Deletes old fencing tokens of an etcd cluster. It blocks.
+/// Deletes old fencing counters of an etcd cluster. It blocks.
 package enum EtcdCounters {
     package struct Report: Hashable, Sendable {
         /// The cluster's low-water mark; in a dry run, the low-water mark that it would get.
         package var lowWaterMark: Int64 = 0
-        package var numbers = 0
+        package var counters = 0
         package var deleted = 0
-        /// Why it stopped early; nil if all numbers were checked.
+        /// Why it stopped early; nil if all counters were checked.
         package var failure: String?
     }
 
-    /// Numbers in one request; at most the operations of a transaction.
+    /// Counters in one request; at most the operations of a transaction.
     private static let page = EtcdQueue.commandsPerTransaction
 
-    /// Raises the low-water mark to the cutoff, and deletes the numbers up to it. A number that rises meanwhile stays.
+    /// Raises the low-water mark to the cutoff, and deletes the counters up to it. A counter that rises meanwhile stays.
     ///
     /// - Parameters:
     ///   - cutoff: In microseconds since 1970.
     ///   - age: The least distance between the cutoff and the cluster's own clock.
-    ///   - prefix: Only numbers of locks whose keys begin so.
+    ///   - prefix: Only counters of locks whose keys have this prefix.
     ///   - progress: Called after each page.
     package static func forget(
         upTo cutoff: Int64, age: Nanoseconds, at address: NodeAddress, prefix: [UInt8], isDry: Bool,
@@ -38,7 +38,7 @@ package enum EtcdCounters {
             let read = try client.ask(
                 "/v3/kv/txn", request: EtcdRequest.transaction(success: [EtcdRequest.range(EtcdKeys.lowWaterMark)]))
             let text = read.value.responses.first?.pair?.value ?? EtcdScript.text(of: 0)
-            guard let lowWaterMark = EtcdScript.number(of: text), lowWaterMark <= LowWaterMark.highest else {
+            guard let lowWaterMark = EtcdScript.token(of: text), lowWaterMark <= LowWaterMark.highest else {
                 throw EtcdFailure(text: LowWaterMark.refusal)
             }
             if !isDry {
@@ -48,13 +48,13 @@ package enum EtcdCounters {
                 _ = try client.ask("/v3/kv/txn", request: raise)
             }
             report.lowWaterMark = max(lowWaterMark, horizon)
-            var start = EtcdKeys.number(prefix)
+            var start = EtcdKeys.counter(prefix)
             let end = EtcdKeys.end(of: start)
             while true {
                 let answer = try client.ask("/v3/kv/range", request: EtcdRequest.range(start, to: end, limit: page))
                     .value
                 let pairs = answer.elements(of: "kvs").compactMap { EtcdPair($0) }
-                report.numbers += pairs.count
+                report.counters += pairs.count
                 let old = pairs.filter { !bound.lexicographicallyPrecedes($0.value) }
                 report.deleted += isDry ? old.count : try delete(old, client: client)
                 progress(report)
@@ -67,7 +67,7 @@ package enum EtcdCounters {
         return report
     }
 
-    /// Deletes the numbers that have not changed. Returns how many.
+    /// Deletes the counters that have not changed. Returns how many.
     private static func delete(_ pairs: [EtcdPair], client: BlockingEtcdClient) throws(EtcdFailure) -> Int {
         guard !pairs.isEmpty else { return 0 }
         let deletions = pairs.map { pair in

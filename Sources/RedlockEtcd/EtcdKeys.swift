@@ -8,7 +8,7 @@ enum EtcdKeys {
     static let record = [UInt8]((prefix + "identity").utf8)
     static let locks = [UInt8]((prefix + "lock/").utf8)
 
-    /// Its value is `TOKEN LABEL`, as ``StoredValue`` has it. It belongs to a lease.
+    /// Its value is `OWNER LABEL`, as ``StoredValue`` has it. It belongs to a lease.
     static func lock(_ key: [UInt8]) -> [UInt8] { locks + key }
 
     /// An empty key that belongs to the lease, so that only users with a permission for it can revoke that lease.
@@ -17,15 +17,15 @@ enum EtcdKeys {
     /// A ``VersionedValue``.
     static func value(_ key: [UInt8]) -> [UInt8] { (prefix + "value/").utf8 + key }
 
-    /// The lower bound for the number of a resource that has none, written as a number.
+    /// Stands in for the fencing counter of a resource that has none, and has the same format.
     static let lowWaterMark = [UInt8]((prefix + "low-water-mark").utf8)
-    static let numbers = [UInt8]((prefix + "number/").utf8)
+    static let counters = [UInt8]((prefix + "number/").utf8)
 
     /// The highest fencing token that was accepted, with leading zeros because etcd compares values as text. It belongs to no
     /// lease.
-    static func number(_ key: [UInt8]) -> [UInt8] { numbers + key }
+    static func counter(_ key: [UInt8]) -> [UInt8] { counters + key }
 
-    /// The end of the range of all keys that begin so.
+    /// The end of the range of all keys with this prefix.
     static func end(of prefix: [UInt8]) -> [UInt8] {
         var end = prefix
         while end.last == .max { end.removeLast() }

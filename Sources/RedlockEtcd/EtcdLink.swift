@@ -200,7 +200,7 @@ extension EtcdLink {
         }
     }
 
-    /// Asks how much longer another client has its lock. Only waiting clients and looks want to know.
+    /// Asks how much longer another client has its lock. Only waiting clients and reads of a key want to know.
     private func askTime(of lease: Int64) {
         ask("/v3/lease/timetolive", request: .record(["ID": .string(String(lease))])) { [self] value, _ in
             queue.endQuestion(about: lease, seconds: value.integer("TTL") ?? 0)

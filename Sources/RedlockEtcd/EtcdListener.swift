@@ -65,9 +65,7 @@ final class EtcdListener {
 
     func flush() {
         guard !answers.isEmpty else { return }
-        let pushes = answers
-        answers = []
-        handler(.pushes(pushes))
+        handler(.pushes(exchange(&answers, with: [])))
     }
 }
 #endif

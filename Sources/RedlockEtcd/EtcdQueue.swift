@@ -9,7 +9,7 @@ internal import RedlockJSON
 /// Answers keep their order. So a command that is delayed gives up before its vote's time is over. Later commands have later
 /// deadlines, so it makes none of them late.
 struct EtcdQueue {
-    /// Commands of one transaction. etcd takes 128 operations.
+    /// The most commands in one transaction. etcd allows 128 operations.
     static let commandsPerTransaction = 100
     /// Grants of leases that are under way at once, and questions about leases. Each takes a connection.
     static let requestsAtOnce = 8
@@ -50,14 +50,14 @@ struct EtcdQueue {
     private var entries: [Entry] = []
     /// The number of commands before ``entries``.
     private var answered = 0
-    /// The numbers of the commands in the transaction that is under way, and its start.
+    /// The sequence numbers of the commands in the transaction that is under way, and its start.
     private var transaction: (commands: [Int], start: Int64)?
     /// How long the last transaction took.
     private var roundTrip: Int64 = 0
     private var leases: EtcdLeases
     /// The leases whose time is being asked for.
     private var questions: Set<Int64> = []
-    /// The numbers of the acquires that are not sent yet, and that no other command with their owner ID follows.
+    /// The sequence numbers of the acquires that are not sent yet, and that no other command with their owner ID follows.
     private var unsentAcquires: [OwnerID: Int] = [:]
     /// When the next command gives up.
     private(set) var deadline: Int64?
@@ -123,7 +123,7 @@ extension EtcdQueue {
         let margin = voteTime / 8
         return switch entry.state {
         case .asking: end - margin
-        // Its own transaction, and that of a command that waits for its key.
+        // Leave time for its own transaction, and for that of a command that waits for its key.
         case .unsent: end - roundTrip - max(roundTrip, margin)
         case .sent, .answered: nil
         }
@@ -151,14 +151,14 @@ extension EtcdQueue {
         guard transaction == nil else { return [] }
         var written: Set<[UInt8]> = []
         var first: [(index: Int, context: EtcdScript.Context)] = []
-        var again = first
+        var retries = first
         for (index, entry) in entries.enumerated() where entry.isUnsent && !written.contains(entry.script.key) {
             guard first.count < Self.commandsPerTransaction else { break }
             if entry.script.writes { written.insert(entry.script.key) }
             guard let context = context(of: entry) else { continue }
-            if entry.tries == 0 { first.append((index, context)) } else { again.append((index, context)) }
+            if entry.tries == 0 { first.append((index, context)) } else { retries.append((index, context)) }
         }
-        let chosen = (first + again).prefix(Self.commandsPerTransaction).sorted { $0.index < $1.index }
+        let chosen = (first + retries).prefix(Self.commandsPerTransaction).sorted { $0.index < $1.index }
         guard !chosen.isEmpty else { return [] }
         transaction = (chosen.map { answered + $0.index }, now)
         for (index, _) in chosen { setState(.sent, of: index) }
@@ -204,7 +204,7 @@ extension EtcdQueue {
                 entries[index].isDelayed = true
             case .instead(let script):
                 entries[index].script = script
-                sendAgain(index, or: "the key changes too often", at: now)
+                sendAgain(index, orFailWith: "the key changes too often", at: now)
             }
         }
     }
@@ -214,7 +214,11 @@ extension EtcdQueue {
         // Somebody has revoked a lease, and the answer does not say which.
         if isLeaseMissing { leases.forget(endingBy: .max) }
         for index in takeTransaction(at: now) {
-            if isLeaseMissing { sendAgain(index, or: reason, at: now) } else { fail(index, reason: reason, kind: kind) }
+            if isLeaseMissing {
+                sendAgain(index, orFailWith: reason, at: now)
+            } else {
+                fail(index, reason: reason, kind: kind)
+            }
         }
     }
 
@@ -227,7 +231,7 @@ extension EtcdQueue {
         return commands.map { $0 - answered }
     }
 
-    private mutating func sendAgain(_ index: Int, or reason: String, at now: Int64) {
+    private mutating func sendAgain(_ index: Int, orFailWith reason: String, at now: Int64) {
         entries[index].tries += 1
         entries[index].state = .unsent
         entries[index].readyAt = now

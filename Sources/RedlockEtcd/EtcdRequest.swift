@@ -66,12 +66,10 @@ enum EtcdRequest {
     static func delete(_ key: [UInt8]) -> JSON { .record(["request_delete_range": .record(["key": encoded(key)])]) }
 
     /// Watches a key, or all keys from it to the end.
-    static func watch(_ key: [UInt8], to end: [UInt8]? = nil, from revision: Int64? = nil, onlyDeletions: Bool) -> JSON
-    {
+    static func watch(_ key: [UInt8], to end: [UInt8]? = nil, onlyDeletions: Bool) -> JSON {
         .record([
             "create_request": .record([
                 "key": encoded(key), "range_end": end.map(encoded),
-                "start_revision": revision.map { .string(String($0)) },
                 "filters": onlyDeletions ? .array(["NOPUT"]) : nil,
             ])
         ])

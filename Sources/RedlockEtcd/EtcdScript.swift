@@ -28,7 +28,7 @@ struct EtcdScript: Sendable {
     var request: (@Sendable (Context) -> JSON)?
     /// Reads the result of the transaction, and the server's clock in seconds since 1970.
     var outcome: @Sendable (_ result: JSON, _ date: Int64) -> Outcome
-    /// Nil if this is done instead of a command.
+    /// Nil for the script of an ``Outcome/instead(_:)``.
     private(set) var command: Command?
 
     var isAcquire: Bool { command?.isAcquire == true }
@@ -36,10 +36,10 @@ struct EtcdScript: Sendable {
 }
 
 extension EtcdScript {
-    /// How long a key is said to live whose lease is over. etcd deletes it soon.
+    /// The remaining time that is reported for a key whose lease has expired. etcd deletes the key soon.
     private static let overdueTime = Nanoseconds.milliseconds(100)
 
-    /// - Parameter label: Names this client as the holder of what it takes.
+    /// - Parameter label: Names this client as the holder of the locks that it acquires.
     init(_ command: Command, label: String = "") {
         self.init(of: command, label: label)
         self.command = command
@@ -84,18 +84,18 @@ extension EtcdScript {
         let storeKey = EtcdKeys.lock(key)
         let value = [UInt8]("\(ownerID) \(label)".utf8)
         switch verb {
-        case .acquire(let milliseconds, let take):
-            self.init(taking: key, value: value, seconds: Self.seconds(milliseconds), acquisition: take)
-        case .raise(let number):
+        case .acquire(let milliseconds, let acquisition):
+            self.init(acquiring: key, value: value, seconds: Self.seconds(milliseconds), acquisition: acquisition)
+        case .raise(let token):
             self.init(key) { _ in
                 EtcdRequest.transaction(
-                    if: Self.isHeld(storeKey, by: ownerID), success: [Self.raise(key, to: number)],
+                    if: Self.isHeld(storeKey, by: ownerID), success: [Self.raise(key, to: token)],
                     else: [EtcdRequest.range(storeKey)]
                 )
             } answer: { result in
                 guard let response = result.responses.first else { return Self.tooFewResponses }
                 guard result.succeeded else { return response.pair == nil ? .missing : .refused() }
-                return Self.raised(response)
+                return Self.answer(toRaise: response)
             }
         case .extend(let milliseconds):
             self.init(extending: key, ownerID: ownerID, seconds: Self.seconds(milliseconds))
@@ -144,13 +144,13 @@ extension EtcdScript {
     }
 }
 
-// MARK: - Taking and extending
+// MARK: - Acquiring and extending
 
 extension EtcdScript {
-    /// Takes the key if it is free.
-    private init(taking key: [UInt8], value: [UInt8], seconds: Int64, acquisition take: Verb.Acquisition) {
+    /// Sets the key if it is free.
+    private init(acquiring key: [UInt8], value: [UInt8], seconds: Int64, acquisition: Verb.Acquisition) {
         let storeKey = EtcdKeys.lock(key)
-        let raise = take.proposedToken.map { [Self.raise(key, to: $0)] } ?? []
+        let raise = acquisition.proposedToken.map { [Self.raise(key, to: $0)] } ?? []
         self.init(key: key, seconds: seconds) { context in
             EtcdRequest.transaction(
                 if: [EtcdRequest.isMissing(storeKey)],
@@ -159,12 +159,12 @@ extension EtcdScript {
         } outcome: { result, _ in
             let responses = result.responses
             guard result.succeeded else {
-                guard take != .plain else { return .answer(.refused()) }
+                guard acquisition != .plain else { return .answer(.refused()) }
                 let owner = responses.first?.pair.flatMap { OwnerID($0.value.prefix(OwnerID.digits)) } ?? .anonymous
                 return Self.remaining(of: responses.first?.pair) { .refused(remaining: $0, owner: owner) }
             }
             guard responses.count == 1 + raise.count else { return .answer(Self.tooFewResponses) }
-            return .answer(raise.isEmpty ? .granted : Self.raised(responses[1]))
+            return .answer(raise.isEmpty ? .granted : Self.answer(toRaise: responses[1]))
         }
     }
 
@@ -229,26 +229,26 @@ extension EtcdPair {
 // MARK: - Fencing tokens
 
 extension EtcdScript {
-    /// Digits of a stored number: as many as the largest one has.
+    /// Digits of a stored fencing token: as many as the largest one has.
     private static let digits = 19
 
-    static func text(of number: Int64) -> [UInt8] {
-        let text = String(max(number, 0))
+    static func text(of token: Int64) -> [UInt8] {
+        let text = String(max(token, 0))
         return [UInt8]((String(repeating: "0", count: digits - text.utf8.count) + text).utf8)
     }
 
     /// Reads what ``text(of:)`` writes. Nil for any other form, because etcd would not compare that as the same number.
-    static func number(of text: [UInt8]) -> Int64? {
+    static func token(of text: [UInt8]) -> Int64? {
         Int64(String(decoding: text, as: UTF8.self)).flatMap { Self.text(of: $0) == text ? $0 : nil }
     }
 
-    /// Stores the number if it is higher than the stored one, or than the low-water mark if there is none.
-    private static func raise(_ key: [UInt8], to number: Int64) -> JSON {
-        let storeKey = EtcdKeys.number(key)
-        let put = EtcdRequest.put(storeKey, value: text(of: number))
+    /// Stores the token if it is higher than the fencing counter, or than the low-water mark if there is none.
+    private static func raise(_ key: [UInt8], to token: Int64) -> JSON {
+        let storeKey = EtcdKeys.counter(key)
+        let put = EtcdRequest.put(storeKey, value: text(of: token))
         /// A comparison with a missing key is false, so that is asked first.
         func write(ifAbove bound: [UInt8], orMissing missing: JSON) -> JSON {
-            let isLower = EtcdRequest.value(of: bound, is: .less, value: text(of: number))
+            let isLower = EtcdRequest.value(of: bound, is: .less, value: text(of: token))
             return EtcdRequest.nested(
                 EtcdRequest.transaction(
                     if: [EtcdRequest.isMissing(bound)], success: [missing],
@@ -260,12 +260,12 @@ extension EtcdScript {
         return write(ifAbove: storeKey, orMissing: write(ifAbove: EtcdKeys.lowWaterMark, orMissing: put))
     }
 
-    /// - Parameter response: That to ``raise(_:to:)``.
-    private static func raised(_ response: JSON) -> Answer {
+    /// - Parameter response: The response to ``raise(_:to:)``.
+    private static func answer(toRaise response: JSON) -> Answer {
         var response = response
         while let inner = response.transaction.responses.first { response = inner }
         if response["response_put"] != nil { return .granted }
-        let stored = response.pair.flatMap { number(of: $0.value) }
+        let stored = response.pair.flatMap { token(of: $0.value) }
         return stored.map { .tooLow($0) }
             ?? .failed(.other, "the fencing counter or the low-water mark is not a number of \(digits) digits")
     }
@@ -287,17 +287,18 @@ extension EtcdScript {
     }
 
     private init(reading key: [UInt8], at storeKey: [UInt8]) {
-        let ranges = [EtcdRequest.range(storeKey), EtcdRequest.range(EtcdKeys.number(key))]
+        let ranges = [EtcdRequest.range(storeKey), EtcdRequest.range(EtcdKeys.counter(key))]
         // With its key, it does not overtake a command before it that takes two transactions.
         self.init(key: key, request: { _ in EtcdRequest.transaction(success: ranges) }) { result, _ in
             let responses = result.responses
             guard responses.count == ranges.count else { return .answer(Self.tooFewResponses) }
-            let number = responses[1].pair.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }
-            guard let pair = responses[0].pair else { return .answer(.key(KeyReport(fencingCounter: number))) }
+            let counter = responses[1].pair.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }
+            guard let pair = responses[0].pair else { return .answer(.key(KeyReport(fencingCounter: counter))) }
             return Self.remaining(of: pair) {
                 .key(
                     KeyReport(
-                        value: StoredValue(pair.value), remaining: $0, fencingCounter: number, revision: pair.revision))
+                        value: StoredValue(pair.value), remaining: $0, fencingCounter: counter, revision: pair.revision)
+                )
             }
         }
     }

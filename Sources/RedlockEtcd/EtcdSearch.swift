@@ -50,8 +50,8 @@ final class EtcdSearch {
                     for host in addresses.prefix(NodeAddress.mostMembers).compactMap(\.numericHost) {
                         ask(member, at: host)
                     }
-                    drop(nil)
-                case .failure(let error): drop(EtcdFailure(text: error.description, kind: .unreachable))
+                    dropCandidate(nil)
+                case .failure(let error): dropCandidate(EtcdFailure(text: error.description, kind: .unreachable))
                 }
             }
         }
@@ -70,19 +70,19 @@ final class EtcdSearch {
         sessions.append(session)
         candidates += 1
         session.signIn { [self] result in
-            if case .failure(let failure) = result { return drop(failure) }
+            if case .failure(let failure) = result { return dropCandidate(failure) }
             session.ask("/v3/kv/txn", request: EtcdRequest.transaction(success: [EtcdRequest.range(EtcdKeys.record)])) {
                 [self] answer in
                 switch answer {
                 case .success(let (value, date)): take(Finding(session: session, answer: value, date: date))
-                case .failure(let failure): drop(failure)
+                case .failure(let failure): dropCandidate(failure)
                 }
             }
         }
     }
 
     private func take(_ finding: Finding) {
-        guard finding.answer["header"] != nil else { return drop(.noHeader) }
+        guard finding.answer["header"] != nil else { return dropCandidate(.noHeader) }
         guard let winner else {
             winner = finding
             handler?(.success(finding))
@@ -94,13 +94,14 @@ final class EtcdSearch {
                 EtcdFailure(text: "its addresses belong to different clusters; give each cluster a URL of its own")))
     }
 
-    private func drop(_ failure: EtcdFailure?) {
-        // A refused connection says least, and is evidence only if all addresses refuse.
-        if let failure, ![.turnedAway, .denied].contains(self.failure?.kind),
-            self.failure == nil || failure.kind != .refused
-        {
-            self.failure = failure
-        }
+    /// A rejection by a server says most. A refused connection says least, and is evidence only if all addresses refuse.
+    private func replacesEarlierFailure(_ new: EtcdFailure) -> Bool {
+        guard let earlier = failure else { return true }
+        return ![.turnedAway, .denied].contains(earlier.kind) && new.kind != .refused
+    }
+
+    private func dropCandidate(_ failure: EtcdFailure?) {
+        if let failure, replacesEarlierFailure(failure) { self.failure = failure }
         candidates -= 1
         guard candidates == 0 else { return }
         handler?(.failure(self.failure ?? EtcdFailure(text: "the host has no address", kind: .unreachable)))

@@ -72,7 +72,7 @@ final class EtcdSession {
         func end(_ result: Result<Void, EtcdFailure>) {
             for done in exchange(&signingIn, with: []) { done(result) }
         }
-        // A request with a token that is over is refused, also this one.
+        // A request with an expired auth token is refused, even a sign-in.
         server.authorization = nil
         let request = JSON.record(["name": .string(user), "password": .string(password ?? "")])
         post("/v3/auth/authenticate", request: request) { [self] answer in
@@ -89,7 +89,7 @@ final class EtcdSession {
         }
     }
 
-    /// Sends a request, and signs in again if the token is over.
+    /// Sends a request, and signs in again if the auth token has expired.
     func ask(_ path: String, request: JSON, _ answered: @escaping (Answer) -> Void) {
         func postSignedIn() {
             signIn { [self] result in
@@ -114,7 +114,7 @@ final class EtcdSession {
         }
     }
 
-    /// Asks for an endless response, and takes each part of it until the end.
+    /// Requests a streamed response, and passes on each part until the stream ends.
     func follow(
         _ path: String, request: JSON, _ part: @escaping (JSON) -> Void, ended: @escaping (EtcdFailure) -> Void
     ) {
@@ -124,9 +124,10 @@ final class EtcdSession {
             case .failure(let failure): ended(failure)
             }
         } completion: { result in
-            guard case .success(let response) = result else {
-                if case .failure(let failure) = result { ended(failure) }
-                return
+            let response: HTTPClient.Response
+            switch result {
+            case .success(let received): response = received
+            case .failure(let failure): return ended(failure)
             }
             // An error before the first part has no line end.
             if case .failure(let failure) = EtcdAnswer.read(response.body, status: response.status),

@@ -39,10 +39,10 @@ internal import RedlockCore
         fileprivate let number: UInt64
     }
 
-    /// The largest body of a response, or line of an endless one, in bytes. An answer to a full batch is smaller.
+    /// The largest body of a response, or line of a streamed one, in bytes. An answer to a full batch is smaller.
     static let bodyBytes = 1 << 20
 
-    /// Whether libcurl is ready. It must be made so once in a process.
+    /// Whether libcurl is ready. It must be initialized once in a process.
     static let isReady = libcurlLibrary.failure == nil && libcurl.curl_global_init(Int(CURL_GLOBAL_ALL)) == CURLE_OK
 
     private let loop: EventLoop
@@ -62,8 +62,8 @@ internal import RedlockCore
         guard let multi = unsafe multi else { return }
         unsafe redlock_curl_set_handlers(
             libcurl, multi,
-            { _, socket, what, context, _ in
-                unsafe HTTPClient.from(context!).watch(socket, subject: what)
+            { _, socket, events, context, _ in
+                unsafe HTTPClient.from(context!).watch(socket, events: events)
                 return 0
             },
             { _, milliseconds, context in
@@ -89,7 +89,7 @@ extension HTTPClient {
     ///
     /// - Parameters:
     ///   - limit: How long the request may take; nil for no limit.
-    ///   - line: For a response without an end: takes each of its lines.
+    ///   - line: For a streamed response: takes each of its lines.
     ///   - completion: Called once on the event loop, but not if the request is cancelled.
     func post(
         _ path: String, body: String, to server: Server, within limit: Nanoseconds? = nil,
@@ -181,7 +181,7 @@ extension HTTPClient {
         }
     }
 
-    /// Not while libcurl calls: whoever takes a line may end the request.
+    /// Must not run in a callback of libcurl, because the receiver of a line may cancel the request.
     private func deliverLines() {
         let ids = requests.filter { !$0.value.lines.isEmpty }.map { $0.key }
         for id in ids {
@@ -192,12 +192,12 @@ extension HTTPClient {
         }
     }
 
-    private func watch(_ socket: Int32, subject what: Int32) {
-        guard what != CURL_POLL_REMOVE else {
+    private func watch(_ socket: Int32, events: Int32) {
+        guard events != CURL_POLL_REMOVE else {
             sockets.removeValue(forKey: socket)?.close(discardUnsent: discardsUnsent)
             return
         }
-        let interest: EventLoop.Interest = what & CURL_POLL_OUT == 0 ? .read : .readAndWrite
+        let interest: EventLoop.Interest = events & CURL_POLL_OUT == 0 ? .read : .readAndWrite
         if let known = sockets[socket] { return known.change(to: interest) }
         // Without a watch, the request ends by its node's time-out.
         sockets[socket] = try? ForeignSocket(socket, interest: interest, loop: loop) { [unowned self] in act(on: socket)
@@ -219,9 +219,9 @@ extension HTTPClient {
         private var isTooLong = false
         /// libcurl writes the cause of a failure here. The text of its error code does not say what is wrong with a certificate.
         private let cause = UnsafeMutablePointer<CChar>.allocate(capacity: Int(CURL_ERROR_SIZE))
-        /// Lines of an endless response that are not delivered yet.
+        /// Lines of a streamed response that are not delivered yet.
         var lines: [[UInt8]] = []
-        /// Takes each line of an endless response.
+        /// Takes each line of a streamed response.
         let line: (([UInt8]) -> Void)?
         let completion: (Result<Response, Failure>) -> Void
 

@@ -4,7 +4,7 @@ internal import RedlockPlatform
 /// One link to one node, on a loop of its own, for a thread that waits for each event.
 package final class BlockingLink: @unchecked Sendable {
     private let loop: EventLoop
-    /// Used on the event loop of the loop only.
+    /// Used on the event loop only.
     private let links: any NodeLinks
     private let events = Monitor<[LinkEvent]>([])
 
@@ -40,7 +40,7 @@ package final class BlockingLink: @unchecked Sendable {
         loop.perform { for command in commands { self.links.send(command, to: NodeSet(0)) } }
     }
 
-    /// Reads the links on the event loop of their loop. Do not call it after ``end()``.
+    /// Reads the links on the event loop. Do not call it after ``end()``.
     package func inspect<Value: Sendable>(_ body: @escaping @Sendable (any NodeLinks) -> Value?) -> Value? {
         let result = Monitor<Value??>(nil)
         loop.perform { result.update { $0 = body(self.links) } }

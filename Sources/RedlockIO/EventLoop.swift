@@ -30,7 +30,7 @@ internal import RedlockPlatform
 
     package let time: TimeSource
     private let poller: Poller
-    /// Whether the thread was woken and has not looked yet, so that further requests need no system call.
+    /// Whether the thread was woken and has not taken the actions yet, so that further requests need no system call.
     private let isWoken = Locked(false)
     /// Nil once the loop has stopped. Actions that will never run must not be kept, because they may hold a reference
     /// to the loop.
@@ -185,9 +185,7 @@ extension EventLoop {
         unsafe plaintextBuffer = unsafe buffer
         return unsafe buffer
     }
-}
 
-extension EventLoop {
     /// Watches a socket until ``unwatch(_:)``. The handler should always read. `writable` is true if the socket can be
     /// written or has failed.
     package func watch(
@@ -230,16 +228,14 @@ extension EventLoop {
         timerDeadline = time
         if case .manual(let source) = self.time {
             // A time that has come must not wait until somebody moves the clock.
-            if time <= source.nanoseconds { perform { [self] in timerIsDue() } }
+            if time <= source.nanoseconds { perform { [self] in handleManualTimer() } }
             return source.wake(self, at: time)
         }
         poller.setTimer(at: time)
     }
-}
 
-extension EventLoop {
     /// Called by a manual clock at the time that ``wake(at:)`` set.
-    func timerIsDue() {
+    func handleManualTimer() {
         timerDeadline = nil
         servedAt = time.nanoseconds
         onTimer()

@@ -1,9 +1,9 @@
 internal import RedlockCore
 
-/// What all stores check before they forget fencing tokens.
+/// What all stores check before they forget fencing counters.
 package enum LowWaterMark {
-    /// The highest low-water mark that may take the place of numbers. Clients refuse a higher one that other nodes do not confirm, so the
-    /// node would lose its vote for each resource whose number is deleted.
+    /// The highest low-water mark that may replace counters. Clients refuse a higher one that other nodes do not confirm, so the
+    /// node would lose its vote for each resource whose counter is deleted.
     package static let highest = Limits.fencingProposal
 
     package static let refusal =

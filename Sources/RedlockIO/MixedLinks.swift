@@ -48,7 +48,7 @@ package final class MixedLinks: NodeLinks {
     package func send(_ command: Command, to nodes: NodeSet) {
         isUnflushed = true
         for part in parts {
-            let targets = nodes.subtracting(nodes.subtracting(part.nodes))
+            let targets = nodes.intersection(part.nodes)
             if !targets.isEmpty { part.links.send(command, to: targets) }
         }
     }

@@ -7,7 +7,7 @@ package struct NodeLists: Sendable {
 
     /// Every node once. A node that is in both lists has one connection, and counts for both.
     package private(set) var addresses: [NodeAddress] = []
-    /// The places of the nodes of the old and of the new list in ``addresses``; empty for one list.
+    /// The indices of the nodes of the old and of the new list in ``addresses``; empty for one list.
     package private(set) var lists: [NodeSet] = []
 
     /// Parses the URLs of a lock's nodes: 1 to 15, all with different endpoints. Between two lists stands
@@ -23,7 +23,7 @@ package struct NodeLists: Sendable {
             var list = NodeSet()
             for url in part {
                 let address = try parse(url)
-                let node = try place(of: address, notIn: list)
+                let node = try register(address, for: list)
                 list.insert(node)
             }
             lists.append(list)
@@ -51,10 +51,8 @@ package struct NodeLists: Sendable {
         }
     }
 
-    /// The place of a node, which is added unless the other list has it.
-    private mutating func place(
-        of address: NodeAddress, notIn list: NodeSet
-    ) throws(NodeAddress.ParseError) -> Int {
+    /// Adds a node unless the other list has it, and returns its index.
+    private mutating func register(_ address: NodeAddress, for list: NodeSet) throws(NodeAddress.ParseError) -> Int {
         guard let known = addresses.firstIndex(where: address.isSameNode) else {
             guard addresses.count < Limits.nodes else {
                 throw NodeAddress.ParseError(

@@ -26,6 +26,8 @@ package final class RenewingLinks: NodeLinks {
         let reader: BlockingWork<Outcome>
         /// The handler of the dial that waits for credentials.
         var waiting: ((LinkEvent) -> Void)?
+
+        func isDue(at now: Int64) -> Bool { (due ?? .max) <= now }
     }
 
     private let links: any NodeLinks
@@ -71,7 +73,7 @@ package final class RenewingLinks: NodeLinks {
     package var deadline: Int64? { (nodes.compactMap(\.due) + [links.deadline].compactMap { $0 }).min() }
 
     package func handleTimer() {
-        for node in nodes.indices where nodes[node].due ?? .max <= loop.time.nanoseconds { fetch(node) }
+        for node in nodes.indices where nodes[node].isDue(at: loop.time.nanoseconds) { fetch(node) }
         links.handleTimer()
     }
 

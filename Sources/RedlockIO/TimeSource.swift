@@ -120,7 +120,7 @@ package final class ManualTime: Sendable {
 
 extension EventLoop {
     /// Calls `onTimer` on the event loop. Returns when the loop iteration has ended or the loop has stopped.
-    func fireTimer() async { await onLoop { $0.timerIsDue() } }
+    func fireTimer() async { await onLoop { $0.handleManualTimer() } }
 
     /// Returns when the current loop iteration has ended.
     func finishIteration() async { await onLoop { _ in } }

@@ -1,6 +1,6 @@
 internal import RedlockPlatform
 
-/// The machine's wall clock, used only for the first proposals of fencing tokens.
+/// The machine's wall clock, for proposals of fencing tokens, schedules and reports.
 package enum WallClock {
     /// Microseconds since 1970, by a clock that can be set.
     package static var microseconds: Int64 {

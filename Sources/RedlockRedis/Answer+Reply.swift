@@ -69,7 +69,7 @@ extension Answer {
         return .clock(microseconds: Int64(seconds) * 1_000_000 + microseconds)
     }
 
-    /// - Parameter replies: To `GET`, `PTTL`, `GET` of the number, `PUBSUB NUMSUB`, and ``Script/report``. The last three may fail.
+    /// - Parameter replies: To `GET`, `PTTL`, `GET` of the fencing counter, `PUBSUB NUMSUB`, and ``Script/report``. The last three may fail.
     private static func key(of replies: [Reply]) -> Answer {
         let value: String?
         switch replies[0] {
@@ -80,14 +80,14 @@ extension Answer {
         }
         guard case .integer(let time) = replies[1], time >= -2 else { return .failed(NodeError(replies[1])) }
         var report = KeyReport()
-        let beside = beside(replies[4])
+        let side = sideKeys(in: replies[4])
         if let value, time != -2 {
             report = KeyReport(
-                stored: value.utf8, sharedHolders: beside.sharedHolders,
+                stored: value.utf8, sharedHolders: side.sharedHolders,
                 remaining: time == -1 ? .forever : Nanoseconds(clampingMilliseconds: time))
-            if case .sharedHolders = report.value { report.holderCount = beside.count }
+            if case .sharedHolders = report.value { report.holderCount = side.count }
         }
-        report.waiters = beside.waiters
+        report.waiters = side.waiters
         if case .text(let text) = replies[2] { report.fencingCounter = Int64(text) }
         if case .list(let pair) = replies[3], pair.count == 2, case .integer(let count) = pair[1] {
             report.subscribers = Int(count)
@@ -96,7 +96,7 @@ extension Answer {
     }
 
     /// Reads the reply of ``Script/report``, and skips what is malformed.
-    private static func beside(_ reply: Reply) -> (
+    private static func sideKeys(in reply: Reply) -> (
         count: Int, sharedHolders: [StoredValue.SharedHolder], waiters: [WaitQueue.Waiter]
     ) {
         guard case .list(let parts) = reply, parts.count == 3, case .integer(let count) = parts[0],

@@ -84,9 +84,11 @@ struct AnswerReader {
             let answer: Answer = if case .integer(0...) = reply { .granted } else { .failed(NodeError(reply)) }
             add(answer, to: &answers)
         case .replaceRecord:
-            add(
-                reply == .integer(1) ? .granted : reply == .integer(0) ? .refused() : .failed(NodeError(reply)),
-                to: &answers)
+            switch reply {
+            case .integer(1): add(.granted, to: &answers)
+            case .integer(0): add(.refused(), to: &answers)
+            default: add(.failed(NodeError(reply)), to: &answers)
+            }
         case .ask(let question):
             gathered.append(reply)
             guard gathered.count == question.replies else { return }
@@ -106,17 +108,23 @@ struct AnswerReader {
         }
     }
 
-    /// Asks for the plain script of each command that the batch script has not done. If there is an error, that script reports it.
+    /// Answers each command of a batch. Commands that the batch did not carry out are resent, and then report their own errors.
     private mutating func readBatch(_ reply: Reply, of verb: Verb, count: Int, into answers: inout [Answer]) {
         guard case .list(let results) = reply, results.count == count else {
             takesBatches = false
-            for _ in 0..<count { add(.failed(.unknownScript, NodeError(reply).text), to: &answers) }
+            for _ in 0..<count { add(.resendUnbatched(reason: NodeError(reply).text), to: &answers) }
             return
         }
         for result in results {
-            add(
-                result == .integer(2) ? .failed(.unknownScript, "the lock has waiters") : Answer(result, to: verb),
-                to: &answers)
+            // See ``Script/releaseBatch``.
+            let hasWaiters = result == .integer(2)
+            add(hasWaiters ? .resendUnbatched(reason: "the lock has waiters") : Answer(result, to: verb), to: &answers)
         }
     }
+}
+
+extension Answer {
+    /// Makes the engine send a command of a ``BatchScript`` again, on its own. No script is unknown: the engine responds to that error
+    /// by resending the command with its script's source, and such a command is never batched.
+    fileprivate static func resendUnbatched(reason: String) -> Answer { .failed(.unknownScript, reason) }
 }

@@ -4,7 +4,7 @@ internal import RedlockPlatform
 
 /// A connection to a node that blocks the calling thread, up to a deadline that covers all calls.
 ///
-/// It is the only blocking client of a node. It tries the addresses of a host one by one, as ``NodeConnection`` does, and
+/// It tries the addresses of a host one by one, as ``RedisSocket`` does, and
 /// uses the same formatter and reader.
 package struct BlockingConnection: ~Copyable {
     package enum Failure: Error, Hashable, Sendable {
@@ -172,7 +172,7 @@ package struct BlockingConnection: ~Copyable {
 extension BlockingConnection {
     /// Sends commands in one write, and waits for a reply to each.
     package mutating func ask(_ commands: [[String]]) throws(Failure) -> [Reply] {
-        try ask(commands.map { words in words.map { [UInt8]($0.utf8) } })
+        try ask(commands.map { $0.words })
     }
 
     package mutating func ask(_ commands: [[[UInt8]]]) throws(Failure) -> [Reply] {

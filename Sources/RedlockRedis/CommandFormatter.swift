@@ -47,11 +47,11 @@ package struct CommandFormatter {
             add(command.key)
             addValue(command)
             add(["NX", "PX", String(milliseconds)])
-        case .acquire(let milliseconds, let take):
-            add(Script.acquire, keys: names + queues + (take.proposedToken == nil ? [] : counters), for: command)
+        case .acquire(let milliseconds, let acquisition):
+            add(Script.acquire, keys: names + queues + (acquisition.proposedToken == nil ? [] : counters), for: command)
             addRequest(command)
             let awaited = command.entry?.awaitedName.map { Int64($0) + 1 } ?? 0
-            add([milliseconds, awaited, take.proposedToken].compactMap { $0.map(String.init) })
+            add([milliseconds, awaited, acquisition.proposedToken].compactMap { $0.map(String.init) })
         case .release(.nothing):
             add(Script.release, keys: names + queues, for: command)
             addRequest(command)
@@ -67,10 +67,10 @@ package struct CommandFormatter {
             add(Script.repair, keys: names, for: command)
             addValue(command)
             add(String(milliseconds))
-        case .raise(let number):
+        case .raise(let token):
             add(Script.raise, keys: names + counters, for: command)
             add(command.ownerID)
-            add(String(number))
+            add(String(token))
         }
     }
 

@@ -12,7 +12,7 @@ final class NodeConnection {
         var unanswered: ArraySlice<String> = []
         var facts: [Reply] = []
         /// The first error. It may explain why the server closes the connection.
-        var complaint: String?
+        var firstError: String?
     }
 
     let address: NodeAddress
@@ -66,7 +66,7 @@ final class NodeConnection {
         // PING comes before the questions: a server that refuses everything says why in its first reply.
         var commands = address.sessionCommands + [["PING"]]
         if let name = identity.connectionName { commands.append(["CLIENT", "SETNAME", name]) }
-        askInHandshake(commands.map { $0.map { [UInt8]($0.utf8) } } + NodeFactsReader.handshake(recordKey: keys.record))
+        askInHandshake(commands.map { $0.words } + NodeFactsReader.handshake(recordKey: keys.record))
         redirects?.onReplies = { [self] in receive(from: $0) }
         socket.open(
             onReplies: { [self] reader throws(ReplyReader.ProtocolError) in
@@ -143,7 +143,7 @@ extension NodeConnection {
         // A client that took a member of a cluster for a single server would use other keys than the other clients. HELLO
         // needs no permission.
         if command != "HELLO", !keys.isOnCluster, case .error(let text) = opening.facts[0], text.hasPrefix("NOPERM") {
-            return askInHandshake([["HELLO", "2"].map { [UInt8]($0.utf8) }])
+            return askInHandshake([["HELLO", "2"].words])
         }
         isCluster = (opening.facts + [reply]).contains(where: \.showsCluster)
         do throws(NodeFactsReader.NotReady) {
@@ -160,19 +160,19 @@ extension NodeConnection {
 
     private func readError(_ text: String, to command: String) {
         if Reply.error(text).turnsAway { return socket.end(text, kind: .turnedAway) }
-        // Otherwise it would count as a server that denies INFO, and people would read of a quarantine.
+        // Otherwise it would count as a server that denies INFO, and the user would be told about a quarantine.
         if text.hasPrefix("NOAUTH"), address.password == nil {
             return socket.end("it needs a password, and its URL has none (NOAUTH)", kind: .denied)
         }
         let words = "\(command): \(address.withoutPasswords(text))"
         if command == "AUTH" || command == "SELECT" {
-            return socket.end(words, kind: Reply.error(text).passingError == nil ? .denied : .turnedAway)
+            return socket.end(words, kind: Reply.error(text).transientError == nil ? .denied : .turnedAway)
         }
         // The name only helps people who read the list of connections. If it is refused, nothing is lost.
         // An error in reply to PING also shows that the node is alive. If it cannot serve locks, its votes will
         // show that.
-        guard opening?.complaint == nil, command != "CLIENT", !Reply.error(text).showsCluster else { return }
-        opening?.complaint = words
+        guard opening?.firstError == nil, command != "CLIENT", !Reply.error(text).showsCluster else { return }
+        opening?.firstError = words
         handler(.handshakeError(words))
     }
 }
@@ -191,7 +191,7 @@ extension NodeConnection {
                     readHandshake(reply)
                 } else if isListener {
                     // A refusal would last as long as the connection. The next connection subscribes again.
-                    if let text = reply.passingError { throw ReplyReader.ProtocolError(description: text) }
+                    if let text = reply.transientError { throw ReplyReader.ProtocolError(description: text) }
                     if reply.push == .subscribed { confirmedChannels += 1 }
                     // Each subscription has two channels.
                     guard let push = reply.push, push != .subscribed || confirmedChannels.isMultiple(of: 2) else {
@@ -220,7 +220,7 @@ extension NodeConnection {
             return handler(.closed(reason: reason, kind: kind))
         }
         // The node replied with an error and closed the connection, so the error is the reason.
-        if let complaint = opening.complaint { return handler(.closed(reason: complaint, kind: .turnedAway)) }
+        if let firstError = opening.firstError { return handler(.closed(reason: firstError, kind: .turnedAway)) }
         guard address.tls == nil, case .tcp = address.endpoint else {
             return handler(.closed(reason: reason, kind: kind))
         }

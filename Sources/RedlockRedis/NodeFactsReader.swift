@@ -44,7 +44,7 @@ package enum NodeFactsReader {
         for (command, reply) in zip(["INFO", "INFO", "TIME", "GET of the record"], replies) {
             guard case .error(let text) = reply else { continue }
             // Other trouble with one command does not keep the server from granting locks.
-            if let cause = passing(text), command == "INFO" || cause != .other {
+            if let cause = transientCause(of: text), command == "INFO" || cause != .other {
                 throw NotReady(cause: cause, reason: "\(command): \(text)")
             }
             facts.hidden = facts.hidden ?? "\(command): \(text)"
@@ -72,7 +72,7 @@ extension NodeFactsReader {
     /// Proxies have their own texts, so only known words for temporary trouble count. After a temporary error the
     /// server is asked again, because the reply may reveal a restart. After a permanent one it is not, or the node
     /// would never vote.
-    private static func passing(_ error: String) -> NotReady.Cause? {
+    private static func transientCause(of error: String) -> NotReady.Cause? {
         switch error.prefix(while: { $0 != " " }) {
         case "LOADING": return .loading
         case "BUSY": return .script

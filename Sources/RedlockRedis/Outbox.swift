@@ -58,7 +58,8 @@ struct Outbox {
         }
         addClockQuestions()
         guard let form = BatchScript.Form(command) else { return addAlone(command, for: targets) }
-        addAlone(command, for: addToBatches(command, form: form, for: targets.subtracting(refusingBatches)))
+        let unbatched = addToBatches(command, form: form, for: targets.subtracting(refusingBatches))
+        addAlone(command, for: unbatched)
         addAlone(command, for: targets.intersection(refusingBatches))
     }
 
@@ -71,7 +72,7 @@ struct Outbox {
 
     @inline(__always)
     private mutating func addAlone(_ command: borrowing Command, for targets: NodeSet) {
-        if !targets.isEmpty { add(formatter.format(command), operation: command.operation, for: targets) }
+        if !targets.isEmpty { append(formatter.format(command), operation: command.operation, for: targets) }
     }
 
     /// Adds a command to the batch scripts of the streams that have only these nodes. Returns the other nodes. So the first command of a
@@ -88,34 +89,38 @@ struct Outbox {
         return others
     }
 
-    private mutating func add(_ encoded: [UInt8], operation: Command.Operation, for targets: NodeSet) {
-        var others = targets
-        for index in streams.indices {
-            let nodes = streams[index].nodes
-            let untargeted = nodes.subtracting(targets)
-            guard untargeted != nodes else { continue }
-            others = others.subtracting(nodes)
+    /// Appends the bytes to the stream of each target. Targets without a stream share a new one.
+    private mutating func append(_ encoded: [UInt8], operation: Command.Operation, for targets: NodeSet) {
+        var withoutStream = targets
+        for index in streams.indices where !streams[index].nodes.intersection(targets).isEmpty {
             streams[index].endBatch(&formatter)
-            if !untargeted.isEmpty {
-                streams[index].nodes = nodes.subtracting(untargeted)
-                begin(for: untargeted)
-                streams[streams.count - 1].bytes += streams[index].bytes
-                streams[streams.count - 1].expected += streams[index].expected
-            }
+            let untargeted = streams[index].nodes.subtracting(targets)
+            if !untargeted.isEmpty { splitOff(untargeted, fromStreamAt: index) }
             streams[index].append(encoded, operation: operation)
+            withoutStream = withoutStream.subtracting(streams[index].nodes)
         }
-        guard !others.isEmpty else { return }
-        begin(for: others)
-        streams[streams.count - 1].append(encoded, operation: operation)
+        guard !withoutStream.isEmpty else { return }
+        let index = addStream(for: withoutStream)
+        streams[index].append(encoded, operation: operation)
     }
 
-    private mutating func begin(for nodes: NodeSet) {
+    /// Moves some nodes of a stream to a new one, which begins with a copy of the bytes so far.
+    private mutating func splitOff(_ nodes: NodeSet, fromStreamAt index: Int) {
+        streams[index].nodes = streams[index].nodes.subtracting(nodes)
+        let newIndex = addStream(for: nodes)
+        streams[newIndex].bytes += streams[index].bytes
+        streams[newIndex].expected += streams[index].expected
+    }
+
+    /// Adds an empty stream, and returns its index.
+    private mutating func addStream(for nodes: NodeSet) -> Int {
         var stream = spare.popLast() ?? Stream()
         stream.nodes = nodes
         // Clear the buffer only now: while a connection still sent its bytes, clearing it would have copied it.
         stream.bytes.removeAll(keepingCapacity: true)
         stream.expected.removeAll(keepingCapacity: true)
         streams.append(stream)
+        return streams.count - 1
     }
 
     /// Drops the bytes for a node. Call it when the node gets a new connection: bytes for the old one must not reach

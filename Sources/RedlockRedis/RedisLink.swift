@@ -38,7 +38,7 @@ final class RedisLink {
         self.handler = handler
         switch address.topology {
         case .sentinel(let name, _):
-            let onSwitch = purpose == .locks ? switched : nil
+            let onSwitch = purpose == .locks ? handleSwitch : nil
             find(by: SentinelLookup(of: name, at: address, known: known, onSwitch: onSwitch), keys: keys)
         case .single where !known.isCluster:
             open(at: address, keys: keys)
@@ -66,7 +66,7 @@ final class RedisLink {
 
     private func find(by lookup: any Lookup, keys: KeySpace) {
         self.lookup = lookup
-        guard known.admitsLookup() else { return fail(LinkFailure("its primary changes too often", kind: .notReady)) }
+        guard known.admitLookup() else { return fail(LinkFailure("its primary changes too often", kind: .notReady)) }
         lookup.start { [self] result in
             do throws(LinkFailure) {
                 let servers = try result.get()
@@ -78,7 +78,7 @@ final class RedisLink {
         }
     }
 
-    private func switched(to primary: NodeAddress.Endpoint) {
+    private func handleSwitch(to primary: NodeAddress.Endpoint) {
         guard let servers, primary != servers.primary.endpoint else { return }
         fail(LinkFailure("a Sentinel names \(primary) as the new primary", kind: .notReady))
     }
@@ -104,7 +104,7 @@ final class RedisLink {
             return open(handler)
         }
         if let servers, let required = servers.requiredReplicas, case .success(let facts) = handshake.primary,
-            facts.followingReplicas ?? 0 < required
+            (facts.followingReplicas ?? 0) < required
         {
             let reason =
                 "the Sentinel \(servers.informant) reaches fewer than half of the Sentinels, and its primary has lost a replica"

@@ -97,7 +97,7 @@ final class RedisSocket {
     private func send() {
         guard !waitsToWrite, descriptor >= 0 else { return }
         guard let security else {
-            if let number = send(&output) { sendingFailed(number) }
+            if let number = send(&output) { handleSendError(number) }
             return
         }
         do throws(TLSFailure) {
@@ -109,7 +109,7 @@ final class RedisSocket {
             return end(error)
         }
         security.takeOutput(into: &sealed)
-        if let number = send(&sealed) { sendingFailed(number) }
+        if let number = send(&sealed) { handleSendError(number) }
     }
 
     /// Returns an error number if the connection has failed.
@@ -131,7 +131,7 @@ final class RedisSocket {
         return nil
     }
 
-    private func sendingFailed(_ number: Int32) {
+    private func handleSendError(_ number: Int32) {
         // A server that refuses a client sends the reason before it closes.
         if wasOpen, !hasReceived { read() }
         end(describeError(number))
@@ -149,7 +149,7 @@ extension RedisSocket {
             self.descriptor = descriptor
             phase = .dialling(remaining: remaining)
             do throws(EventLoop.SystemError) {
-                watch = try loop.watch(descriptor, interest: .readAndWrite) { [self] in ready(writable: $0) }
+                watch = try loop.watch(descriptor, interest: .readAndWrite) { [self] in handleReadiness(writable: $0) }
             } catch {
                 end(error.description)
             }
@@ -164,7 +164,7 @@ extension RedisSocket {
         _ = unsafe getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &number, &size)
         guard number == 0 else {
             guard !remaining.isEmpty else { return end(number) }
-            shut()
+            closeDescriptor()
             return dial(remaining)
         }
         if let watch { loop.change(watch, to: .read) }
@@ -198,7 +198,7 @@ extension RedisSocket {
 // MARK: - Reading and ending
 
 extension RedisSocket {
-    private func ready(writable: Bool) {
+    private func handleReadiness(writable: Bool) {
         if case .dialling(let remaining) = phase {
             if writable { finishDialling(remaining) }
             return
@@ -262,7 +262,7 @@ extension RedisSocket {
         }
     }
 
-    private func shut() {
+    private func closeDescriptor() {
         if let watch { loop.unwatch(watch) }
         watch = nil
         _ = RedlockPlatform.close(descriptor)
@@ -285,7 +285,7 @@ extension RedisSocket {
     /// Ends the connection, and tells the owner why.
     func end(_ reason: String, kind: Outage = .unreachable) {
         guard !isClosed else { return }
-        if descriptor >= 0 { shut() }
+        if descriptor >= 0 { closeDescriptor() }
         phase = .closed
         output = []
         connectors.putBack(connector)

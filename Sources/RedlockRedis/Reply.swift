@@ -23,7 +23,7 @@ extension Reply {
     package static let tooLong = Reply.unexpected(NodeError.tooLong.text)
 
     /// The text of an error that ends by itself. Redis 8 refuses a subscription while it has no free memory.
-    var passingError: String? {
+    var transientError: String? {
         guard case .error(let text) = self else { return nil }
         return ["OOM", "BUSY", "LOADING", "MASTERDOWN"].contains(text.prefix { $0 != " " }) ? text : nil
     }

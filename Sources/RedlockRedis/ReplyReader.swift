@@ -29,7 +29,7 @@ protocol ReplySource {
         case answers
         /// Pages of `SCAN`, and the slots of a cluster. Each byte of a string becomes one scalar, because keys need not be UTF-8.
         case keys
-        /// Replies without limits. Only for a client of its own test servers.
+        /// Replies without limits. Only for tests, which start their own servers.
         case anything
     }
 
@@ -113,7 +113,8 @@ protocol ReplySource {
         guard unsafe redisReaderGetReply(reader, &object) == REDIS_OK else { throw failure() }
         guard let object = unsafe object else {
             let limit = content == .answers ? Self.maximumReplyBytes : Self.maximumPageBytes
-            guard bytesSinceReply <= limit || content == .anything || skipString() else {
+            let isTooLong = content != .anything && bytesSinceReply > limit
+            if isTooLong, !skipString() {
                 throw ProtocolError(description: "a reply of more than \(limit) bytes")
             }
             return nil
@@ -125,23 +126,37 @@ protocol ReplySource {
     }
 
     /// Skips the incomplete reply if it is one string. Anybody can put a long value into a key, and to read it must not end the
-    /// connection that all locks share. The first reply of a connection is never such a value.
+    /// connection that all locks share. The first reply of a connection is never such a value. Returns whether it skips the reply.
     private func skipString() -> Bool {
-        // Of an incomplete string, hiredis has consumed the `$` alone.
-        let unread = unsafe UnsafeRawBufferPointer(
-            start: reader.pointee.buf + reader.pointee.pos, count: reader.pointee.len - reader.pointee.pos)
-        let head = unsafe [UInt8](unread.prefix(16))
-        let digits = head.prefix { $0 != 0x0d }
-        guard hasReplied, unread.count + 1 == bytesSinceReply, head.dropFirst(digits.count).starts(with: [0x0d, 0x0a]),
-            let length = Int(String(decoding: digits, as: UTF8.self)), (0...Self.maximumSkippedBytes).contains(length),
-            case let rest = digits.count + length + 4 - unread.count, rest > 0, let fresh = unsafe redisReaderCreate()
-        else { return false }
+        guard hasReplied, let missing = missingBytesOfString() else { return false }
+        // hiredis cannot abandon a reply, so its reader is replaced.
+        guard let fresh = unsafe redisReaderCreate() else { return false }
         unsafe redisReaderFree(reader)
         unsafe reader = unsafe fresh
         unsafe reader.pointee.fn = unsafe functions
-        bytesToSkip = rest
+        bytesToSkip = missing
         bytesSinceReply = 0
         return true
+    }
+
+    /// How many bytes of `$LENGTH\r\nBYTES\r\n` have not arrived yet. Nil if the incomplete reply is not a string that Redis can store.
+    private func missingBytesOfString() -> Int? {
+        // hiredis has no function for the bytes that it has not parsed yet: they are `buf[pos..<len]`.
+        let unread = unsafe UnsafeRawBufferPointer(
+            start: reader.pointee.buf + reader.pointee.pos, count: reader.pointee.len - reader.pointee.pos)
+        // hiredis consumes only the `$` of an incomplete string, but the whole header of an array.
+        let consumed = bytesSinceReply - unread.count
+        guard consumed == 1 else { return nil }
+
+        let lineEnd = [UInt8]("\r\n".utf8)
+        let head = unsafe [UInt8](unread.prefix(16))
+        let digits = head.prefix { $0 != lineEnd[0] }
+        guard head.dropFirst(digits.count).starts(with: lineEnd),
+            let length = Int(String(decoding: digits, as: UTF8.self)), (0...Self.maximumSkippedBytes).contains(length)
+        else { return nil }
+
+        let total = digits.count + lineEnd.count + length + lineEnd.count
+        return total > unread.count ? total - unread.count : nil
     }
 
     private func failure() -> ProtocolError {

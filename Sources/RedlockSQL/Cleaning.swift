@@ -4,7 +4,7 @@
 struct Cleaning {
     /// Rows that one clean-up reads.
     static let pageRows = 500
-    /// The time between two clean-ups of a client that takes few keys, in nanoseconds.
+    /// The time between two clean-ups of a client that acquires few locks, in nanoseconds.
     static let interval: Int64 = 1_000_000_000
 
     /// The server ends a clean-up after so many milliseconds, because commands wait behind it. While an old transaction is open, the
@@ -13,16 +13,16 @@ struct Cleaning {
     /// The time after a clean-up that failed, in nanoseconds.
     static let pause: Int64 = 5_000_000_000
 
-    /// The key after which the next page begins, as hexadecimal digits; nil before the first take.
+    /// The key after which the next page begins, as hexadecimal digits; nil before the first write.
     private var cursor: String?
-    private var takes = 0
+    private var writes = 0
     private var due = Int64.min
     private var pauseEnd = Int64.min
 
     /// Counts a command that may add a row.
     mutating func recordWrite(_ key: [UInt8]) {
-        // What a pause leaves is not made up for at once.
-        takes = min(takes + 1, Self.pageRows)
+        // The limit prevents a burst of clean-ups after a pause.
+        writes = min(writes + 1, Self.pageRows)
         // A short process cleans one page only. The rows of its predecessors are near its own key, or before it.
         if cursor == nil { cursor = key.prefix(Int.random(in: 0...key.count)).hexadecimal }
     }
@@ -31,8 +31,10 @@ struct Cleaning {
     ///
     /// - Parameter isIdle: Whether no command waits.
     mutating func begin(isIdle: Bool, at now: Int64) -> String? {
-        guard now >= pauseEnd, takes >= Self.pageRows / 2 || takes > 0 && isIdle && now >= due else { return nil }
-        takes = max(takes - Self.pageRows / 2, 0)
+        let isBehind = writes >= Self.pageRows / 2
+        let isDueWhileIdle = writes > 0 && isIdle && now >= due
+        guard now >= pauseEnd, isBehind || isDueWhileIdle else { return nil }
+        writes = max(writes - Self.pageRows / 2, 0)
         due = now + Self.interval
         return cursor
     }

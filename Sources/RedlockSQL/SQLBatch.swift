@@ -13,10 +13,10 @@ struct SQLBatch {
     /// Commands without an answer, sorted by key. Commands with the same key keep their order: a release follows its acquire.
     private var open: [Int]
     private var repetitionsLeft = repetitions
-    private var decisionsLeft = repetitions
+    private var followUpsLeft = repetitions
     private var waitsLeft = repetitions
     /// False after a failure, because a statement for several commands does not say which of them failed.
-    private var joins = true
+    private var mayJoinStatements = true
 
     init(_ scripts: [SQLScript]) {
         self.scripts = scripts
@@ -34,7 +34,7 @@ struct SQLBatch {
 
     private mutating func plan() {
         statements = open.flatMap { scripts[$0].statements }
-        if joins { statements = statements.joined }
+        if mayJoinStatements { statements = statements.joined }
     }
 
     /// All answers, in the order of the commands; nil while one is missing.
@@ -53,7 +53,7 @@ struct SQLBatch {
             rest = rest.dropFirst(own.count)
             // If the release of the same key has been carried out already, nobody would release the key again.
             let isLast = position + 1 == open.count || scripts[open[position + 1]].key != script.key
-            if decisionsLeft > 0, isLast, let followUp = script.followUp(own) {
+            if followUpsLeft > 0, isLast, let followUp = script.followUp(own) {
                 scripts[index] = followUp
                 undecided.append(index)
             } else {
@@ -61,15 +61,15 @@ struct SQLBatch {
             }
         }
         open = undecided
-        decisionsLeft -= 1
+        followUpsLeft -= 1
     }
 
     /// The transaction was rolled back: nothing of it was done.
     mutating func recordFailure(_ failure: SQLFailure) {
         defer { plan() }
-        joins = false
+        mayJoinStatements = false
         if statements.contains(where: { if case .together = $0 { true } else { false } }) { return }
-        if failure.scope == .passing, repetitionsLeft > 0 {
+        if failure.scope == .transient, repetitionsLeft > 0 {
             repetitionsLeft -= 1
             return
         }

@@ -16,7 +16,7 @@ struct DialFailure: Error, Hashable {
 struct SQLConnector<Handle> {
     typealias Outcome = Result<Handle, DialFailure>
 
-    /// A dial to a server that is gone lasts for ``SQLTable/patience``. Later dials must not wait for it: the address may have moved.
+    /// A dial to a server that is gone lasts for ``SQLTable/timeoutSeconds``. Later dials must not wait for it: the address may have moved.
     private static var threads: Int { 8 }
 
     private let dials: BlockingWork<Outcome>

@@ -1,23 +1,23 @@
 package import RedlockCore
 package import RedlockIO
 
-/// Deletes old fencing tokens of a SQL node. It blocks.
-package enum SQLNumbers {
+/// Deletes old fencing counters of a SQL node. It blocks.
+package enum SQLCounters {
     package struct Report: Hashable, Sendable {
         /// The table's low-water mark; in a dry run, the low-water mark that it would get.
         package var lowWaterMark: Int64
-        package var numbers: Int64 = 0
+        package var counters: Int64 = 0
         package var deleted: Int64 = 0
     }
 
-    /// Raises the low-water mark to the cutoff, and deletes the numbers up to it. Each page is a transaction, because a row that is being
+    /// Raises the low-water mark to the cutoff, and deletes the counters up to it. Each page is a transaction, because a row that is being
     /// deleted cannot be taken. A row that another transaction has locked stays.
     ///
     /// - Parameters:
     ///   - cutoff: In microseconds since 1970.
     ///   - age: The least distance between the cutoff and the server's own clock.
-    ///   - prefix: Only numbers of locks whose keys begin so.
-    ///   - isDry: Whether nothing is changed, and the numbers are only counted.
+    ///   - prefix: Only counters of locks whose keys have this prefix.
+    ///   - isDry: Whether nothing is changed, and the counters are only counted.
     ///   - progress: Called after each page.
     package static func forget(
         upTo cutoff: Int64, age: Nanoseconds, at address: NodeAddress, prefix: [UInt8], isDry: Bool,
@@ -26,8 +26,8 @@ package enum SQLNumbers {
         // A write to a replica would break its replication.
         try SQLTable.checkPrimary(at: address)
         let table = try SQLTable.open(address)
-        let line = try table.run("SELECT (\(table.clock)), number FROM \(table.name) WHERE resource = ''")
-        guard let now = line[0], let lowWaterMark = line[1] else {
+        let versionRow = try table.run("SELECT (\(table.clock)), number FROM \(table.name) WHERE resource = ''")
+        guard let now = versionRow[0], let lowWaterMark = versionRow[1] else {
             throw SQLTable.Failure("the table lacks its version row")
         }
         guard lowWaterMark <= LowWaterMark.highest else { throw SQLTable.Failure(LowWaterMark.refusal) }
@@ -38,8 +38,8 @@ package enum SQLNumbers {
         var report = Report(lowWaterMark: max(lowWaterMark, horizon))
         var cursor: String? = ""
         while let last = cursor {
-            let page = try table.forgetNumbers(upTo: horizon, prefix: prefix, after: last, isDry: isDry)
-            report.numbers += page[0] ?? 0
+            let page = try table.forgetCounters(upTo: horizon, prefix: prefix, after: last, isDry: isDry)
+            report.counters += page[0] ?? 0
             report.deleted += page[1] ?? 0
             cursor = page.row.last.flatMap { $0 }
             progress(report)

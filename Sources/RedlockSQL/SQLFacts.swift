@@ -6,7 +6,7 @@ extension Handshake {
     ///
     /// 1. why the server gives no locks, with what to change; null if there is no such reason;
     /// 2. whether it is a replica;
-    /// 3. the owner ID of the table's version row, which names the version;
+    /// 3. the column `token` of the table's version row, which names the version;
     /// 4. the holder of that row, which is the ``NodeRecord``; empty in a new table;
     /// 5. the server's clock, in microseconds since 1970;
     /// 6. whether every commit is on the disk before it is answered;

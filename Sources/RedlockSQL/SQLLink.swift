@@ -1,7 +1,7 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// The link to one SQL node, for commands or for subscriptions. What gathers while a transaction is under way is the next one.
+/// The link to one SQL node, for commands or for subscriptions. Commands that arrive during a transaction form the next one.
 final class SQLLink {
     /// Commands of one transaction. More wait for the next, so that rows are not locked for long.
     static let commandsPerBatch = 256
@@ -105,7 +105,7 @@ final class SQLLink {
         case (.opened, _):
             phase = .handshake
             connection.run([.facts])
-        case (.committed(_, let server), _) where server != self.server ?? server:
+        case (.committed(_, let server), _) where isAnotherServer(server):
             // Its answers must not count: nothing is known about that server.
             end("a proxy has led the connection to another server", kind: .unreachable)
         case (.committed(let results, let server), .handshake):
@@ -140,6 +140,9 @@ final class SQLLink {
             preconditionFailure("a transaction ended that nobody began")
         }
     }
+
+    /// Whether a transaction ran on another server than the handshake did.
+    private func isAnotherServer(_ other: SQLResult?) -> Bool { server != nil && other != server }
 
     private func handleHandshake(_ handshake: Handshake) {
         if case .unfit(let reason) = handshake { return end(reason, kind: .turnedAway) }

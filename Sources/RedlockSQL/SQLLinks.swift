@@ -113,7 +113,7 @@ package final class SQLLinks: NodeLinks {
     }
 
     package func flush() {
-        // Answers may come at once, and lead to more commands for a node that has had its loop iteration.
+        // Answers may come at once, and lead to more commands for a node that has been flushed already.
         repeat { flushEach() } while nodes.contains(where: { $0.link?.hasWork == true || $0.listener?.hasWork == true })
     }
 

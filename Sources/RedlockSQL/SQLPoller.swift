@@ -1,12 +1,12 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// Notices releases without a subscription: it reads the keys that this client waits for again and again, and passes
+/// Notices releases without a subscription: it polls the keys that this client waits for, and passes
 /// on what other stores would have sent.
 final class SQLPoller {
     /// The time from one read to the next, in nanoseconds.
     static let interval: Int64 = 100_000_000
-    /// Keys that one client reads on one node. More are refused, and their waiters ask again by the clock.
+    /// Keys that one client reads on one node. More are refused, and their waiters retry on a timer.
     static let keys = 100
 
     private struct Key {
@@ -59,12 +59,12 @@ final class SQLPoller {
     func handle(_ event: LinkEvent) {
         guard case .answers(let answers) = event else { return handler(event) }
         isReading = false
-        let pushes = zip(keys.indices, answers).flatMap { update($1, of: $0) }
+        let pushes = zip(keys.indices, answers).flatMap { record($1, forKeyAt: $0) }
         if !pushes.isEmpty { handler(.pushes(pushes)) }
     }
 
     /// Stores whether a key is held, and returns the pushes that follow from a change.
-    private func update(_ answer: Answer, of index: Int) -> [Push] {
+    private func record(_ answer: Answer, forKeyAt index: Int) -> [Push] {
         let wasHeld = keys[index].isHeld
         if case .key(let report) = answer {
             keys[index].isHeld = report.remaining > .zero

@@ -15,14 +15,14 @@ struct SQLScript: Sendable {
     var newKey: [UInt8]?
     var isRelease = false
 
-    /// How long a key that another client is taking is said to be held, in milliseconds: the client that waits is to ask again soon.
+    /// The milliseconds that are reported as left of a key that another client is acquiring. Few, so that a waiter retries soon.
     private static let undecidedTime: Int64 = 5
     /// The lifetime of a row without an expiry, in milliseconds: 200 years.
     private static let endlessTime: Int64 = 200 * 365 * 86_400_000
 }
 
 extension SQLScript {
-    /// - Parameter label: Names this client as the holder of what it takes.
+    /// - Parameter label: Names this client as the holder of the locks that it acquires.
     init(_ command: Command, of store: Capabilities, label: String = "") {
         if let refusal = store.refusal(of: command) {
             self.init { _ in refusal }
@@ -56,29 +56,31 @@ extension SQLScript {
         switch verb {
         case .acquire(let milliseconds, .plain):
             // Most keys are free, and one statement takes them. Only a refusal needs to know more.
-            let take = SQLStatement.acquire(
+            let acquire = SQLStatement.acquire(
                 key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: false)
-            self.init(key, statements: [take]) { $0[0].isTaken ? .granted : .refused() }
+            self.init(key, statements: [acquire]) { $0[0].isTaken ? .granted : .refused() }
             followUp = {
                 $0[0].isTaken
                     ? nil
                     : SQLScript(
-                        taking: key, ownerID: ownerID, milliseconds: milliseconds, acquisition: .plain, label: label)
+                        acquiring: key, ownerID: ownerID, milliseconds: milliseconds, acquisition: .plain, label: label)
             }
-        case .acquire(let milliseconds, let take):
-            self.init(taking: key, ownerID: ownerID, milliseconds: milliseconds, acquisition: take, label: label)
-        case .raise(let number):
-            self.init(key, statements: [.raise(key: key, ownerID: ownerID, number: number), state]) { results in
+        case .acquire(let milliseconds, let acquisition):
+            self.init(
+                acquiring: key, ownerID: ownerID, milliseconds: milliseconds, acquisition: acquisition, label: label)
+        case .raise(let token):
+            self.init(key, statements: [.raise(key: key, ownerID: ownerID, token: token), state]) { results in
                 guard let state = KeyState(results[1]) else { return .missing }
                 guard state.owner == ownerID else { return .refused() }
-                return results[0].changed > 0 ? .granted : .tooLow(state.number)
+                return results[0].changed > 0 ? .granted : .tooLow(state.counter)
             }
         case .extend(let milliseconds):
-            self.init(extending: key, ownerID: ownerID, milliseconds: milliseconds, after: [], without: .missing)
+            self.init(extending: key, ownerID: ownerID, milliseconds: milliseconds, after: [], ifAbsent: .missing)
         case .repair(let milliseconds):
-            let take = SQLStatement.acquire(
+            let acquire = SQLStatement.acquire(
                 key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true)
-            self.init(extending: key, ownerID: ownerID, milliseconds: milliseconds, after: [take], without: .refused())
+            self.init(
+                extending: key, ownerID: ownerID, milliseconds: milliseconds, after: [acquire], ifAbsent: .refused())
         case .release(.nothing):
             // While another process with the same ticket commits an extension, the key may look expired.
             let last: [SQLStatement] = command.isForeign ? [.clear(key: key, ownerID: ownerID)] : []
@@ -93,27 +95,28 @@ extension SQLScript {
     }
 
     private init(
-        taking key: [UInt8], ownerID: OwnerID, milliseconds: Int64, acquisition take: Verb.Acquisition, label: String
+        acquiring key: [UInt8], ownerID: OwnerID, milliseconds: Int64, acquisition: Verb.Acquisition, label: String
     ) {
         var statements: [SQLStatement] = [
             .acquire(key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true)
         ]
-        if let number = take.proposedToken { statements.append(.raise(key: key, ownerID: ownerID, number: number)) }
+        if let token = acquisition.proposedToken { statements.append(.raise(key: key, ownerID: ownerID, token: token)) }
         let last = statements.count
         statements.append(.state(key: key))
         self.init(key, statements: statements) { results in
             let state = KeyState(results[last])
             guard results[0].isTaken else {
-                guard take != .plain else { return .refused() }
+                guard acquisition != .plain else { return .refused() }
                 return .refused(
                     milliseconds: state?.milliseconds ?? Self.undecidedTime, owner: state?.owner ?? .anonymous)
             }
-            return take.proposedToken == nil || results[1].changed > 0
-                ? .granted : .tooLow(state?.number ?? Limits.highestFencingToken)
+            return acquisition.proposedToken == nil || results[1].changed > 0
+                ? .granted : .tooLow(state?.counter ?? Limits.highestFencingToken)
         }
         followUp = { results in
             guard !results[0].isTaken, KeyState(results[last]) == nil else { return nil }
-            return SQLScript(taking: key, ownerID: ownerID, milliseconds: milliseconds, acquisition: take, label: label)
+            return SQLScript(
+                acquiring: key, ownerID: ownerID, milliseconds: milliseconds, acquisition: acquisition, label: label)
         }
     }
 
@@ -123,7 +126,7 @@ extension SQLScript {
     /// - Parameter absent: The answer if there is no key.
     private init(
         extending key: [UInt8], ownerID: OwnerID, milliseconds: Int64, after first: [SQLStatement],
-        without absent: Answer
+        ifAbsent absent: Answer
     ) {
         let extend = SQLStatement.extend(key: key, ownerID: ownerID, milliseconds: milliseconds)
         let answer: @Sendable ([SQLResult]) -> Answer? = { results in
@@ -137,14 +140,16 @@ extension SQLScript {
         }
         followUp = {
             answer($0) == nil
-                ? SQLScript(extending: key, ownerID: ownerID, milliseconds: milliseconds, after: first, without: absent)
+                ? SQLScript(
+                    extending: key, ownerID: ownerID, milliseconds: milliseconds, after: first, ifAbsent: absent)
                 : nil
         }
     }
 
     private init(reading key: [UInt8], notifies: Bool) {
-        self.init(key, statements: [.holder(key: key), .number(key: key)] + (notifies ? [.subscribers(key: key)] : []))
-        { results in
+        self.init(
+            key, statements: [.holder(key: key), .counter(key: key)] + (notifies ? [.subscribers(key: key)] : [])
+        ) { results in
             var report = Self.report(results[0])
             report.fencingCounter = results[1][0]
             report.subscribers = notifies ? Int(results[2][0] ?? 0) : nil
@@ -199,14 +204,14 @@ private struct KeyState {
     var owner: OwnerID
     var milliseconds: Int64
     /// The highest fencing token that the node accepted.
-    var number: Int64
+    var counter: Int64
 
     init?(_ result: SQLResult) {
-        guard case let ownerID?? = result.row.first, let milliseconds = result[1], let number = result[2] else {
+        guard case let ownerID?? = result.row.first, let milliseconds = result[1], let counter = result[2] else {
             return nil
         }
         owner = OwnerID(ownerID.utf8) ?? .anonymous
         self.milliseconds = max(milliseconds, 0)
-        self.number = number
+        self.counter = counter
     }
 }

@@ -3,8 +3,8 @@ internal import RedlockIO
 
 /// A SQL server that is a node, and what differs between stores.
 struct SQLServer {
-    /// The table's first line: its key is empty, so it is no resource. Its number is the low-water mark of all fencing tokens, and its
-    /// holder is the ``NodeRecord``.
+    /// The `token` of the table's version row, whose key is empty and so is no resource. That row's `number` is the low-water mark of
+    /// the fencing counters, and its `holder` is the ``NodeRecord``.
     static let tableVersion = "redlock table version 2"
     /// Without the key, two clients could each insert a row for one lock.
     static let keyMissing = "the table redlock lacks its primary key; ALTER TABLE redlock ADD PRIMARY KEY (resource)"

@@ -1,7 +1,7 @@
 internal import RedlockCore
 
 /// What a SQL server is asked to do, whatever its dialect. One row of the table is one resource: its key, the owner ID of its holder,
-/// when that expires by the server's clock, and its fencing token.
+/// when that expires by the server's clock, and its fencing counter.
 enum SQLStatement: Hashable, Sendable {
     /// Gives the key this owner ID, and the label of its holder, if it is free. See ``SQLResult/isTaken``.
     ///
@@ -11,8 +11,8 @@ enum SQLStatement: Hashable, Sendable {
     case extend(key: [UInt8], ownerID: OwnerID, milliseconds: Int64)
     /// Sets the expiry of the key to this time from now, if it holds the owner ID. Changes a row if so.
     case shorten(key: [UInt8], ownerID: OwnerID, milliseconds: Int64)
-    /// Raises the fencing token of the key, if it holds the owner ID and has a lower number. Changes a row if so.
-    case raise(key: [UInt8], ownerID: OwnerID, number: Int64)
+    /// Raises the fencing counter to the token, if the key holds the owner ID and its counter is lower. Changes a row if so.
+    case raise(key: [UInt8], ownerID: OwnerID, token: Int64)
     /// Reads a key: its owner ID, for how many more milliseconds, and the highest fencing token. No row if the key
     /// is free.
     case state(key: [UInt8])
@@ -20,24 +20,24 @@ enum SQLStatement: Hashable, Sendable {
     case clear(key: [UInt8], ownerID: OwnerID)
     /// Frees the key if it holds the owner ID, and notifies its subscribers. Returns or changes a row if so.
     case free(key: [UInt8], ownerID: OwnerID)
-    /// Takes and frees different keys, in their order. Reads three columns for each key that it changed: the key in hexadecimal
+    /// Acquires and releases different keys, in their order. Reads three columns for each key that it changed: the key in hexadecimal
     /// digits, the owner ID, and a zero. It may also read other keys, with their own owner IDs.
     case together([SQLChange])
     /// Stores a value, unless the key has that version or a higher one. Version and text take the columns of owner ID and label.
     case write(key: [UInt8], VersionedValue, milliseconds: Int64)
     /// Reads who holds a key, as ``StoredValue`` has it, and for how many more milliseconds. No row if the key is free.
     case holder(key: [UInt8])
-    /// Reads the fencing token of a key. No row if it has none.
-    case number(key: [UInt8])
+    /// Reads the fencing counter of a key. No row if it has none.
+    case counter(key: [UInt8])
     /// Reads how many clients are subscribed to a key.
     case subscribers(key: [UInt8])
     /// Reads the server's clock, in microseconds since 1970.
     case clock
     /// Reads the columns of a ``Handshake``.
     case facts
-    /// Replaces the holder of the table's first line, if that is still the earlier one.
+    /// Replaces the holder of the table's version row, if that is still the earlier one.
     case replaceRecord(String, insteadOf: String)
-    /// Deletes the keys of one page that were released, or expired some time ago. Returns where to go on; null after the last key. Both places are
+    /// Deletes the keys of one page that were released, or expired some time ago. Returns where to go on; null after the last key. Both cursors are
     /// keys, as hexadecimal digits.
     case clean(after: String)
     case subscribe(key: [UInt8])
@@ -64,7 +64,7 @@ struct SQLResult: Hashable, Sendable {
 struct SQLFailure: Error, Hashable, Sendable {
     enum Scope: Hashable, Sendable {
         /// The same transaction may succeed at once: a deadlock, for one.
-        case passing
+        case transient
         /// One statement has waited briefly for a row, and given up.
         case briefWait
         /// One statement failed, for a reason of its own.

@@ -15,7 +15,7 @@ package enum SQLTable {
 
         package init(_ description: String) { self.description = description }
 
-        static let silence = Failure("it did not answer within \(patience) s")
+        static let silence = Failure("it did not answer within \(timeoutSeconds) s")
     }
 
     /// The statements that make the table; nil for a store that needs none.
@@ -26,7 +26,7 @@ package enum SQLTable {
         return address.store == .postgreSQL ? PostgreSQLStatements(schema: address.schema).creation : nil
     }
 
-    /// Makes the table unless it is there. Blocks for ``patience`` at most at each step.
+    /// Makes the table unless it is there. Blocks for ``timeoutSeconds`` at most at each step.
     package static func make(at address: NodeAddress) throws(Failure) -> Outcome {
         let outcome = try open(address).make()
         try checkPrimary(at: address)
@@ -42,7 +42,7 @@ package enum SQLTable {
             throw Failure(error.description)
         }
         defer { link.end() }
-        switch link.next(until: BootClock.nanoseconds + Int64(patience) * 1_000_000_000) {
+        switch link.next(until: BootClock.nanoseconds + Int64(timeoutSeconds) * 1_000_000_000) {
         case .connected(.server(let facts)) where facts.isReplica: throw Failure("it is a replica; name the primary")
         case .connected: return
         case .closed(let reason, _): throw Failure(reason)
@@ -50,7 +50,7 @@ package enum SQLTable {
         }
     }
 
-    /// Connects, and blocks for ``patience`` at most.
+    /// Connects, and blocks for ``timeoutSeconds`` at most.
     static func open(_ address: NodeAddress) throws(Failure) -> any BlockingTable {
         #if PostgreSQL
         if address.store == .postgreSQL { return try PostgreSQLTable(at: address) }
@@ -61,12 +61,12 @@ package enum SQLTable {
         throw Failure("\(address.store.name) needs no table")
     }
 
-    /// In seconds.
-    static let patience = 10
+    /// How long a blocking call waits for the server.
+    static let timeoutSeconds = 10
 }
 
 /// The table, over a connection that blocks. A statement waits for a lock for a second, and for the server for
-/// ``SQLTable/patience``. After a failure the connection is of no use.
+/// ``SQLTable/timeoutSeconds``. After a failure the connection is of no use.
 protocol BlockingTable {
     /// The table as statements name it.
     var name: String { get }
@@ -81,9 +81,9 @@ protocol BlockingTable {
     /// Reads the first unexpired keys from `start` on, in their order, as hexadecimal digits.
     func liveKeys(from start: [UInt8], limit: Int) throws(SQLTable.Failure) -> SQLResult
 
-    /// Deletes the old numbers of one page. Reads how many numbers it has, how many are deleted, and its last key. Both places are
+    /// Deletes the old fencing counters of one page. Reads how many counters it has, how many are deleted, and its last key. Both cursors are
     /// keys, as hexadecimal digits.
-    func forgetNumbers(
+    func forgetCounters(
         upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool
     ) throws(SQLTable.Failure) -> SQLResult
 }

@@ -2,7 +2,7 @@ package import RedlockCore
 package import RedlockIO
 package import RedlockRedis
 
-/// Deletes old fencing tokens on one node, step by step, for `redlock admin forget-counters`.
+/// Deletes old fencing counters on one node, step by step, for `redlock admin forget-counters`.
 ///
 /// Each step is one script, which raises the node's low-water mark before it deletes anything. So the removal may stop after
 /// any step. It may be repeated, and run while locks are in use.
@@ -12,11 +12,11 @@ package struct CounterRemoval: Sendable {
     /// How long one step may take.
     package static let stepTimeout = Nanoseconds.seconds(10)
 
-    /// The highest number that is deleted, in microseconds since 1970.
+    /// The highest counter that is deleted, in microseconds since 1970.
     package var cutoff: Int64
     /// The least distance between the cutoff and the node's own clock.
     package var age: Nanoseconds
-    /// One for each partition. Only numbers of keys with their prefix are deleted.
+    /// One for each partition. Only counters of keys with their prefix are deleted.
     package var keySpaces = [KeySpace()]
     /// Whether the run changes nothing and only counts.
     package var isDry = false
@@ -32,11 +32,11 @@ package struct CounterRemoval: Sendable {
     package struct Report: Hashable, Sendable {
         /// The node's low-water mark; in a dry run, the low-water mark that it would get.
         package var lowWaterMark: Int64 = 0
-        package var numbers: Int64 = 0
+        package var counters: Int64 = 0
         package var deleted: Int64 = 0
-        /// The number of numbers that no clock can have proposed. They are kept.
+        /// The number of counters that no clock can have proposed. They are kept.
         package var implausible: Int64 = 0
-        /// The number of keys that end like the key of a fencing token, but hold no number or cannot be read by the
+        /// The number of keys that end like the key of a fencing counter, but hold no number or cannot be read by the
         /// user. They are kept.
         package var others: Int64 = 0
         /// Why the removal stopped early; nil if all keys were checked.
@@ -45,7 +45,7 @@ package struct CounterRemoval: Sendable {
         package init() {}
     }
 
-    /// Removes numbers from one node. It blocks.
+    /// Removes counters from one node. It blocks.
     ///
     /// - Parameters:
     ///   - pause: Waits for this time; returns false to stop the removal.
@@ -85,9 +85,10 @@ package struct CounterRemoval: Sendable {
     /// Whether the key is the counter of a lock with the prefix: see ``Command/counterKey(of:)``.
     private static func isCounter(_ key: [UInt8], of keys: KeySpace) -> Bool {
         guard !keys.isOnCluster else { return key.starts(with: keys.tag + keys.prefix) }
-        return key.starts(with: keys.prefix)
-            || key.starts(with: "{".utf8 + keys.prefix)
-                && key.dropLast(Command.counterSuffix.count).last == UInt8(ascii: "}")
+        let isInBraces =
+            key.starts(with: "{".utf8 + keys.prefix)
+            && key.dropLast(Command.counterSuffix.count).last == UInt8(ascii: "}")
+        return key.starts(with: keys.prefix) || isInBraces
     }
 
     private func forget(
@@ -95,10 +96,9 @@ package struct CounterRemoval: Sendable {
     ) throws(ProbeFailure) {
         let names = [keys.lowWaterMark] + page.filter { Self.isCounter($0, of: keys) }
         let arguments = [String(cutoff), String(age.count / 1_000), isDry ? "1" : "0"]
-        let reply = try Probe.ask(
-            [["EVAL", Script.forgetNumbers.source, String(names.count)].words + names + arguments.words],
-            connection: &connection)[
-                0]
+        let command: [[UInt8]] =
+            ["EVAL", Script.forgetCounters.source, String(names.count)].words + names + arguments.words
+        let reply = try Probe.ask([command], connection: &connection)[0]
         guard case .list(let elements) = reply, elements.count == 5, case .text(let text) = elements[0],
             let lowWaterMark = Int64(text)
         else {
@@ -109,7 +109,7 @@ package struct CounterRemoval: Sendable {
             if case .integer(let count) = $0 { Int64(UInt16(clamping: count)) } else { Int64(0) }
         }
         report.lowWaterMark = lowWaterMark
-        report.numbers += counts[0]
+        report.counters += counts[0]
         report.deleted += counts[1]
         report.implausible += counts[2]
         report.others += counts[3]

@@ -50,7 +50,7 @@ package struct Diagnosis: Sendable {
                 of: name)
         }
         findings += SetFindings.locks(reports, expected: expected, lists: lists)
-        findings += SetFindings.numbers(reports, expected: expected, lists: self.lists)
+        findings += SetFindings.counters(reports, expected: expected, lists: self.lists)
         findings += SetFindings.evenNumber(self.lists.last!.count)
         findings += SetFindings.sameHost(reports, quorum: needed)
     }
@@ -103,14 +103,14 @@ extension Diagnosis {
     /// The changes since an earlier diagnosis, one per line; without an earlier one, all findings. A change of
     /// numbers alone is no change. If a node can no longer be asked, its earlier findings are not reported as over,
     /// because nothing is known about them.
-    package func news(since earlier: Diagnosis?) -> [String] {
+    package func changes(since earlier: Diagnosis?) -> [String] {
         func key(_ finding: Finding) -> String { "\(finding.code) \(finding.nodes)" }
         let before = earlier?.findings ?? []
         let known = Set(before.map(key))
         let present = Set(findings.map(key))
-        let answer = Set(reports.filter { $0.server != nil }.map(\.node))
-        let answered = Set((earlier?.reports ?? []).filter { $0.server != nil }.map(\.node))
-        let unknown = answered.subtracting(answer)
+        let answeringNow = Set(reports.filter { $0.server != nil }.map(\.node))
+        let answeringBefore = Set((earlier?.reports ?? []).filter { $0.server != nil }.map(\.node))
+        let unknown = answeringBefore.subtracting(answeringNow)
         let over = before.filter {
             $0.severity != .note && !present.contains(key($0)) && unknown.isDisjoint(with: $0.nodes)
         }.map { "resolved: \($0.line)" }

@@ -25,7 +25,7 @@ package final class Examination: Sendable {
     /// - Parameters:
     ///   - tls: Settings for `rediss://` nodes, where their URLs have none.
     ///   - key: A key that no client uses, for the trials of the permissions.
-    ///   - resources: Keys of locks that are read, with their fencing tokens.
+    ///   - resources: Keys of locks that are read, with their fencing counters.
     ///   - makeLinks: Makes the links to nodes of other stores than Redis.
     ///   - timeout: How long each node may take for all of its answers. All nodes are asked at the same time.
     package init(

@@ -40,7 +40,7 @@ package struct Finding: Hashable, Sendable {
         case storeRemark
         // The access of other clients.
         case passwordNotNeeded, noPassword
-        // The fencing tokens of the named resources.
+        // The fencing counters of the named resources.
         case badNumber, badLowWaterMark, numberDenied
         // The keys of the named resources.
         case lockHeld, lockSplit, lockNeverEnds
@@ -88,7 +88,7 @@ package struct Expectations: Sendable {
     /// Whether the clients' prefix was given. If so, the key starts with it.
     package var knowsPrefix = false
 
-    /// The keys of the resources whose locks and fencing tokens are checked.
+    /// The keys of the resources whose locks and fencing counters are checked.
     package var resources: [[UInt8]] = []
 
     /// The largest offset of a wall clock that NTP keeps.

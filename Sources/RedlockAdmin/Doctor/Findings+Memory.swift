@@ -2,7 +2,7 @@ import RedlockCore
 import RedlockIO
 
 extension NodeFindings {
-    /// Only the disk keeps a crash from repeating a job, and without the quarantine from making two holders.
+    /// Whether a crash can lose writes. A job may then run again; with the quarantine off, a lock may also get two holders.
     package static func persistence(_ server: ServerReport, expected: Expectations) -> [Finding] {
         guard server.mode != .sentinel, !server.persistence.isDurable, server.notReady == nil else {
             return []

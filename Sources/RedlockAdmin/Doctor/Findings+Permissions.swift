@@ -27,18 +27,16 @@ extension NodeFindings {
                     seen: "its user may not \(uses(of: group))",
                     risk: group[0].loss, change: grant(group)))
         }
-        if missing.contains(where: { if case .otherNames = $0.verdict { true } else { false } }) {
-            findings.append(otherNames(missing, expected: expected))
+        let restricted = missing.filter { if case .otherNames = $0.verdict { true } else { false } }
+        if !restricted.isEmpty {
+            findings.append(otherNames(restricted.map { $0.permission }, expected: expected))
         }
         return findings
     }
 
-    private static func otherNames(
-        _ missing: [(permission: Permission, verdict: PermissionVerdict)], expected: Expectations
-    ) -> Finding {
-        let isOfKeys = missing.contains { permission, verdict in
-            if case .otherNames = verdict { permission.need == .vote } else { false }
-        }
+    /// The finding for permissions that the user has only for other keys or channels.
+    private static func otherNames(_ restricted: [Permission], expected: Expectations) -> Finding {
+        let isOfKeys = restricted.contains { $0.need == .vote }
         let names = isOfKeys ? "the key '\(expected.key)'" : "the channel '\(Channel.prefix)\(expected.key)'"
         guard expected.knowsPrefix else {
             return Finding(

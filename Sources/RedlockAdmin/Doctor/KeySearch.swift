@@ -154,9 +154,10 @@ package struct KeySearch: Sendable {
 
     private func isLock(_ key: [UInt8], after tag: [UInt8]) -> Bool {
         func ends(with suffix: String) -> Bool { key.reversed().starts(with: suffix.utf8.reversed()) }
-        let isNumber =
-            ends(with: Command.counterSuffix) && key.contains(UInt8(ascii: "}")) || ends(with: Command.lowWaterMarkKey)
-        let isState = isNumber || RecordKey.lock(of: key) != nil
+        let isCounter =
+            (ends(with: Command.counterSuffix) && key.contains(UInt8(ascii: "}")))
+            || ends(with: Command.lowWaterMarkKey)
+        let isState = isCounter || RecordKey.lock(of: key) != nil
         let others = [NodeRecord.name, Partition.countKey] + Command.SideKey.allCases.map(\.suffix)
         let length = key.count - tag.count
         return key.starts(with: tag + prefix) && length > keyPrefix.count && length <= Limits.resourceBytes

@@ -16,7 +16,9 @@ package struct Location: Sendable {
     static func all(of node: NodeAddress, keySpaces: [KeySpace], until deadline: Int64) throws(ProbeFailure)
         -> (found: [Location], missing: [Int])
     {
-        var (found, missing, failure): ([Location], [Int], ProbeFailure?) = ([], [], nil)
+        var found: [Location] = []
+        var missing: [Int] = []
+        var failure: ProbeFailure?
         for keys in keySpaces where found.first?.keys.isOnCluster != false {
             // A shard that hangs must leave time for the others.
             let end = keySpaces.count == 1 ? deadline : (BootClock.nanoseconds + deadline) / 2

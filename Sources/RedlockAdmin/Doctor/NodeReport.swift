@@ -128,7 +128,7 @@ package struct ServerReport: Sendable {
     package var permissions: [PermissionVerdict] = []
     /// Who may take and delete locks on the node.
     package var access: Access?
-    /// The error for a command that sets a key, if it is not about a missing right.
+    /// The error for a command that sets a key, if it is not about a missing permission.
     package var refusal: String?
     /// The quarantine of a job that connected now, or else the recovery; nil after both.
     package var quarantine: Quarantine?
@@ -138,9 +138,9 @@ package struct ServerReport: Sendable {
     package var hasRecord = false
     /// The remaining time of the quarantine.
     package var quarantineLeft = Nanoseconds.zero
-    /// The fencing tokens of the named resources, in their order.
-    package var numbers: [StoredCounter] = []
-    /// The low-water mark, which replaces missing numbers; nil if no resource was named.
+    /// The fencing counters of the named resources, in their order.
+    package var counters: [StoredCounter] = []
+    /// The low-water mark, which replaces missing counters; nil if no resource was named.
     package var lowWaterMark: StoredCounter?
     /// The keys of the named resources, in their order; nil for a key that the node does not show.
     package var locks: [KeyReport?] = []

@@ -38,10 +38,10 @@ enum Probe {
 
     /// - Parameters:
     ///   - key: A key that no client uses, for the trials of the permissions.
-    ///   - resources: Keys of locks that are read, with their fencing tokens.
+    ///   - resources: Keys of locks that are read, with their fencing counters.
     ///   - deadline: A time on ``BootClock``. It limits everything except the name lookup.
     private static func ask(
-        _ address: NodeAddress, key: [UInt8], keys: KeySpace, resources: [[UInt8]] = [], until deadline: Int64
+        _ address: NodeAddress, key: [UInt8], keys: KeySpace, resources: [[UInt8]], until deadline: Int64
     ) throws(ProbeFailure) -> NodeAnswers {
         // A plain Redis server never answers a TLS handshake. So keep some time to try a plain connection.
         let reserve = address.tls == nil ? 0 : min(detectionLimit, (deadline - BootClock.nanoseconds) / 5)
@@ -89,8 +89,9 @@ enum Probe {
             let reply = try ask([["TIME"]], connection: &connection)[0]
             samples.append(.init(sentAt: wall, roundTrip: now - sentAt, answer: Answer([reply], to: .clock)))
         }
-        let counters = resources.map { Command.counterKey(of: $0) } + [keys.lowWaterMark]
-        let numbers = resources.isEmpty ? [] : try ask(counters.map { ["GET"].words + [$0] }, connection: &connection)
+        let counterKeys = resources.map { Command.counterKey(of: $0) } + [keys.lowWaterMark]
+        let counters =
+            resources.isEmpty ? [] : try ask(counterKeys.map { ["GET"].words + [$0] }, connection: &connection)
         let questions = resources.flatMap(CommandFormatter.questions)
         let locks = questions.isEmpty ? [] : try ask(questions, connection: &connection)
         let permissions = try ask(Permission.all.map { $0.trial(on: key) }, connection: &connection)
@@ -98,7 +99,7 @@ enum Probe {
             answeredAt: answeredAt, facts: facts, info: info, permissions: permissions, clock: samples,
             hasPassword: address.password != nil,
             stranger: address.password == nil ? nil : askAsStranger(address, key: key, until: deadline))
-        answers.numbers = numbers
+        answers.counters = counters
         answers.locks = locks
         answers.tls = connection.tls
         if answers.tls != nil {
@@ -135,7 +136,7 @@ enum Probe {
     private static func ask(
         _ commands: [[String]], connection: inout BlockingConnection
     ) throws(ProbeFailure) -> [Reply] {
-        try ask(commands.map { words in words.map { [UInt8]($0.utf8) } }, connection: &connection)
+        try ask(commands.map { $0.words }, connection: &connection)
     }
 
     static func ask(

@@ -23,14 +23,14 @@ extension ServerReport {
         permissions = answers.permissions.map { PermissionVerdict($0) }
         refusal = Self.refusal(answers)
         access = Self.access(answers)
-        readCounters(answers.numbers)
+        readCounters(answers.counters)
         let count = Question.key.replies
         locks = stride(from: 0, through: answers.locks.count - count, by: count).map { index in
             let answer = Answer(Array(answers.locks[index..<index + count]), to: .key)
             return if case .key(let report) = answer { report } else { nil }
         }
         security = Security(answers)
-        shakeHands(answers, parameters: parameters)
+        readHandshake(answers, parameters: parameters)
     }
 
     private mutating func read(_ info: InfoText) {
@@ -50,11 +50,11 @@ extension ServerReport {
 
     private mutating func readCounters(_ replies: [Reply]) {
         guard let last = replies.last else { return }
-        numbers = replies.dropLast().map { StoredCounter($0) }
+        counters = replies.dropLast().map { StoredCounter($0) }
         lowWaterMark = StoredCounter(last)
     }
 
-    private mutating func shakeHands(_ answers: NodeAnswers, parameters: Parameters) {
+    private mutating func readHandshake(_ answers: NodeAnswers, parameters: Parameters) {
         do throws(NodeFactsReader.NotReady) {
             guard case .server(let facts) = try NodeFactsReader.handshake(answers.facts) else { return }
             check(facts, at: answers.answeredAt, parameters: parameters)
@@ -76,10 +76,8 @@ extension ServerReport {
     /// user may delete nothing either.
     private static func access(_ answers: NodeAnswers) -> Access? {
         guard answers.hasPassword else {
-            guard let index = Permission.all.firstIndex(where: { $0.rule == "+del" }),
-                answers.permissions.indices.contains(index)
-            else { return nil }
-            return PermissionVerdict(answers.permissions[index]) == .granted ? .noPassword : nil
+            guard let reply = answers.trialReply(for: "+del") else { return nil }
+            return PermissionVerdict(reply) == .granted ? .noPassword : nil
         }
         switch answers.stranger {
         case nil: return nil
@@ -94,12 +92,17 @@ extension ServerReport {
     }
 
     private static func refusal(_ answers: NodeAnswers) -> String? {
-        guard let index = Permission.all.firstIndex(where: { $0.rule == "+set" }),
-            answers.permissions.indices.contains(index),
-            case .error(let text) = answers.permissions[index],
-            PermissionVerdict(answers.permissions[index]) == .granted
+        guard let reply = answers.trialReply(for: "+set"), case .error(let text) = reply,
+            PermissionVerdict(reply) == .granted
         else { return nil }
         return text
+    }
+}
+
+extension NodeAnswers {
+    /// The reply to the trial of the permission with this ACL rule.
+    fileprivate func trialReply(for rule: String) -> Reply? {
+        zip(Permission.all, permissions).first(where: { $0.0.rule == rule })?.1
     }
 }
 

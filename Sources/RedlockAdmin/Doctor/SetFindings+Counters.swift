@@ -1,28 +1,28 @@
 import RedlockCore
 import RedlockPlatform
 
-// Findings about the fencing tokens of the named resources. Whether a number is plausible depends on the numbers of
+// Findings about the fencing counters of the named resources. Whether a counter is plausible depends on the counters of
 // the other nodes.
 //
-// The advice names no number to set. What the doctor has read may be incomplete, and is old when the operator acts; a number that
+// The advice names no value to set. What the doctor has read may be incomplete, and is old when the operator acts; a counter that
 // is too low repeats a token. Only a grant of the lock gives one that is safe.
 
 extension SetFindings {
-    static func numbers(_ reports: [NodeReport], expected: Expectations, lists: [NodeSet]) -> [Finding] {
-        expected.resources.indices.flatMap { numbers(of: $0, reports: reports, expected: expected, lists: lists) }
+    static func counters(_ reports: [NodeReport], expected: Expectations, lists: [NodeSet]) -> [Finding] {
+        expected.resources.indices.flatMap { counters(of: $0, reports: reports, expected: expected, lists: lists) }
             + lowWaterMarks(reports, expected: expected, lists: lists)
     }
 
     private static let procedure =
         "Do not delete it. Follow docs/operations/maintenance.md#correcting-a-fencing-counter"
 
-    private static func numbers(
+    private static func counters(
         of index: Int, reports: [NodeReport], expected: Expectations, lists: [NodeSet]
     ) -> [Finding] {
         let key = Command.counterKey(of: expected.resources[index])
-        let plausible = highestPlausible(among: reports, lists: lists) { $0.height(index) }
+        let plausible = highestPlausible(among: reports, lists: lists) { $0.effectiveCounter(at: index) }
         return reports.compactMap { report in
-            guard let stored = report.server?.number(index) else { return nil }
+            guard let stored = report.server?.counter(at: index) else { return nil }
             if case .refused(let text) = stored { return refused(key.printable, text: text, node: report.node) }
             guard let fault = stored.fault(above: plausible) else { return nil }
             return Finding(
@@ -44,30 +44,30 @@ extension SetFindings {
             if case .refused(let text) = stored {
                 return refused(Command.lowWaterMarkKey, text: text, node: report.node)
             }
-            // Where the low-water mark stands for a number, clients compare it with the numbers of the other nodes.
-            let plausible = expected.resources.indices.filter { report.server?.number($0) == .missing }
-                .map { index in highestPlausible(among: reports, lists: lists) { $0.height(index) } }
+            // Where the low-water mark stands for a missing counter, clients compare it with the counters of the other nodes.
+            let plausible = expected.resources.indices.filter { report.server?.counter(at: $0) == .missing }
+                .map { index in highestPlausible(among: reports, lists: lists) { $0.effectiveCounter(at: index) } }
                 .reduce(amongLowWaterMarks, min)
             guard let fault = stored.fault(above: plausible) else { return nil }
             return Finding(
                 .problem, code: .badLowWaterMark, seen: "the low-water mark of the fencing counters \(fault)",
                 risk: "With fencing, its votes for locks without a number fail.",
-                change: "\(procedure)", nodes: [report.node])
+                change: procedure, nodes: [report.node])
         }
     }
 
-    /// The highest number that clients believe. As for them, only numbers that nodes store are witnesses, and only in one list.
+    /// The highest counter that clients trust. As in a client, a counter is confirmed only by those that nodes of the same list store.
     ///
-    /// - Parameter number: Nil if the server has shown none.
+    /// - Parameter counter: Nil if the server has shown none.
     private static func highestPlausible(
-        among reports: [NodeReport], lists: [NodeSet], number: (ServerReport) -> Int64?
+        among reports: [NodeReport], lists: [NodeSet], counter: (ServerReport) -> Int64?
     ) -> Int64 {
         lists.reduce(0) { highest, list in
-            let stored = list.compactMap { reports[$0].server.flatMap(number) }.filter {
+            let stored = list.compactMap { reports[$0].server.flatMap(counter) }.filter {
                 $0 < Limits.highestFencingToken
             }
-            // The numbers of other stores are not read, and may confirm any.
-            let unread = list.count { reports[$0].server?.numbers.isEmpty == true }
+            // The counters of other stores are not read, and may confirm any.
+            let unread = list.count { reports[$0].server?.counters.isEmpty == true }
             let spare = max(list.count - Rules.quorum(of: list.count) - unread, 0)
             return max(highest, Rules.highestPlausible(among: stored, spare: spare))
         }
@@ -102,10 +102,12 @@ extension StoredCounter {
 
 extension ServerReport {
     /// Nil if the node was not asked.
-    fileprivate func number(_ index: Int) -> StoredCounter? { numbers.indices.contains(index) ? numbers[index] : nil }
+    fileprivate func counter(at index: Int) -> StoredCounter? {
+        counters.indices.contains(index) ? counters[index] : nil
+    }
 
     /// What a proposal must exceed, if that is a number.
-    fileprivate func height(_ index: Int) -> Int64? {
-        (number(index) == .missing ? lowWaterMark : number(index))?.value
+    fileprivate func effectiveCounter(at index: Int) -> Int64? {
+        (counter(at: index) == .missing ? lowWaterMark : counter(at: index))?.value
     }
 }

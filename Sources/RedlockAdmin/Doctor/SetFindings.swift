@@ -46,14 +46,12 @@ enum SetFindings {
     /// The nodes whose grants do not count while another node has no vote.
     static func recovering(_ reports: [NodeReport], expected: Expectations) -> [Finding] {
         reports.filter { $0.server?.quarantine != nil }.map { report in
-            var finding = Finding(
+            Finding(
                 .problem, code: .recovering,
                 seen: "it is new or has lost data recently, and another node has no vote",
                 risk: "For \(expected.quarantineTimes.recovery.secondsText) after the first client has connected, "
                     + "its grant counts only if all nodes grant. Holders can still renew.",
-                change: "Fix the other node, or wait.", costsVote: true)
-            finding.nodes = [report.node]
-            return finding
+                change: "Fix the other node, or wait.", costsVote: true, nodes: [report.node])
         }
     }
 

@@ -2,7 +2,7 @@ internal import RedlockCore
 import RedlockPlatform
 package import RedlockRedis
 
-/// The value that a node has under the key of a fencing token.
+/// The value that a node has under the key of a fencing counter.
 package enum StoredCounter: Hashable, Sendable {
     case missing
     case number(Int64)

@@ -10,8 +10,8 @@ extension NodeAddress {
         package init(description: String) { self.description = description }
     }
 
-    static func error(_ url: String, subject what: String) -> ParseError {
-        ParseError(description: "'\(withoutSecrets(url))': \(what)")
+    static func error(_ url: String, problem: String) -> ParseError {
+        ParseError(description: "'\(withoutSecrets(url))': \(problem)")
     }
 
     /// Advice on escaping, added to errors that an unescaped character in a password may have caused.
@@ -20,14 +20,14 @@ extension NodeAddress {
     package init(_ url: String) throws(ParseError) {
         let parts = try URLParts(url)
         let store = parts.scheme.store
-        guard store.isBuilt else { throw Self.error(url, subject: store.missing) }
+        guard store.isBuilt else { throw Self.error(url, problem: store.missing) }
         let options = try URLOptions(parts)
         if parts.scheme.layout == .socket {
             self.init(endpoint: try Self.parseSocket(parts.location, url: url))
         } else {
             try self.init(members: parts.hosts, defaultPort: parts.scheme.defaultPort, url: url)
             guard otherMembers.isEmpty || parts.scheme.hasMembers else {
-                throw Self.error(url, subject: "name one host, the primary; each node has its own URL")
+                throw Self.error(url, problem: "name one host, the primary; each node has its own URL")
             }
         }
         self.store = store
@@ -53,12 +53,12 @@ extension NodeAddress {
         case .redis: try readRedisPath(of: parts, options: options)
         case .etcd:
             guard parts.path.isEmpty else {
-                throw Self.error(url, subject: "etcd has no databases; write etcd://host[:port]")
+                throw Self.error(url, problem: "etcd has no databases; write etcd://host[:port]")
             }
         case .postgreSQL, .mariaDB:
             guard !parts.path.isEmpty else {
                 throw Self.error(
-                    url, subject: "the database is missing; write \(store.scheme)://user:password@host/database")
+                    url, problem: "the database is missing; write \(store.scheme)://user:password@host/database")
             }
             databaseName = try Self.percentDecoded(parts.path, url: url)
             schema = try Self.parseSchema(options[.schema] ?? "public", url: url)
@@ -77,7 +77,7 @@ extension NodeAddress {
             guard !name.isEmpty else {
                 throw Self.error(
                     url,
-                    subject: "the name of the primary is missing; write redis+sentinel://a:26379,b:26379,c:26379/NAME")
+                    problem: "the name of the primary is missing; write redis+sentinel://a:26379,b:26379,c:26379/NAME")
             }
             path = path[name.endIndex...].dropFirst()
             let credentials = options[.sentinelPassword].map { Secret(user: options[.sentinelUser], password: $0) }
@@ -92,16 +92,16 @@ extension NodeAddress {
         password = try options.value(of: .password, or: Self.percentDecoded(parts.password, url: url))
         passwordFile = options[.passwordFile]
         guard password == nil || passwordFile == nil else {
-            throw Self.error(url, subject: "give either a password or password-file; with the file, write user@host")
+            throw Self.error(url, problem: "give either a password or password-file; with the file, write user@host")
         }
         let hasPassword = password != nil || passwordFile != nil
         // The SQL stores have other ways to sign in, such as certificates and ~/.pgpass.
         switch store {
         case .redis where !hasPassword && ![nil, "default"].contains(user):
-            throw Self.error(url, subject: "the password is missing; write user:password@ or :password@")
+            throw Self.error(url, problem: "the password is missing; write user:password@ or :password@")
         case .etcd where hasPassword != (user != nil):
             throw Self.error(
-                url, subject: "the \(hasPassword ? "user" : "password") is missing; write etcd://user:password@host")
+                url, problem: "the \(hasPassword ? "user" : "password") is missing; write etcd://user:password@host")
         default: break
         }
     }
@@ -114,9 +114,9 @@ extension NodeAddress {
             members.append(.tcp(host: SocketAddress.canonical(host.lowercased()), port: port))
         }
         guard members.count <= Self.mostMembers else {
-            throw Self.error(url, subject: "name at most \(Self.mostMembers) members")
+            throw Self.error(url, problem: "name at most \(Self.mostMembers) members")
         }
-        guard Set(members).count == members.count else { throw Self.error(url, subject: "name each member once") }
+        guard Set(members).count == members.count else { throw Self.error(url, problem: "name each member once") }
         // Sorted, so that the node has one name in tickets and lists.
         members.sort { $0.description < $1.description }
         self.init(endpoint: members[0], otherMembers: Array(members.dropFirst()))
@@ -130,38 +130,38 @@ extension NodeAddress {
         var portText: Substring?
         if authority.hasPrefix("[") {
             guard let close = authority.firstIndex(of: "]") else {
-                throw error(url, subject: "the closing ] of the IPv6 address is missing")
+                throw error(url, problem: "the closing ] of the IPv6 address is missing")
             }
             host = authority[authority.index(after: authority.startIndex)..<close]
             let after = authority[authority.index(after: close)...]
             guard after.isEmpty || after.hasPrefix(":") else {
-                throw error(url, subject: "only :port may follow ]")
+                throw error(url, problem: "only :port may follow ]")
             }
             portText = after.isEmpty ? nil : after.dropFirst()
         } else {
             let parts = authority.split(separator: ":", omittingEmptySubsequences: false)
             guard parts.count <= 2 else {
-                throw error(url, subject: "write an IPv6 address in brackets: redis://[::1]:6379 (\(escapingAdvice))")
+                throw error(url, problem: "write an IPv6 address in brackets: redis://[::1]:6379 (\(escapingAdvice))")
             }
             host = parts[0]
             portText = parts.count == 2 ? parts[1] : nil
         }
         guard !host.isEmpty else {
-            throw error(url, subject: "the host is missing; write user:password@host (\(escapingAdvice))")
+            throw error(url, problem: "the host is missing; write user:password@host (\(escapingAdvice))")
         }
         guard !host.utf8.contains(0x20), host.printable == host else {
-            throw error(url, subject: "a host name must have no spaces or control characters")
+            throw error(url, problem: "a host name must have no spaces or control characters")
         }
         // With a host of this name, two lists would count as one, and clients would not exclude each other.
         guard !host.contains("|") else {
             throw error(
-                url, subject: "a host name cannot contain '|'; between two lists of nodes, give it as a separate entry")
+                url, problem: "a host name cannot contain '|'; between two lists of nodes, give it as a separate entry")
         }
         guard let portText else { return (host, defaultPort) }
         guard let port = UInt16(portText), port > 0, !portText.hasPrefix("+") else {
             throw error(
                 url,
-                subject: "the port is not a number from 1 to 65535; an @ must follow a password (\(escapingAdvice))")
+                problem: "the port is not a number from 1 to 65535; an @ must follow a password (\(escapingAdvice))")
         }
         return (host, port)
     }
@@ -171,12 +171,12 @@ extension NodeAddress {
         guard path.hasPrefix("/") else {
             throw error(
                 url,
-                subject:
+                problem:
                     "the path of a socket must be absolute: unix:///run/redis.sock; write @ as %40 (\(escapingAdvice))"
             )
         }
         guard path.utf8.count <= pathBytes else {
-            throw error(url, subject: "the path of a socket must have at most \(pathBytes) bytes")
+            throw error(url, problem: "the path of a socket must have at most \(pathBytes) bytes")
         }
         return .unix(path: path)
     }
@@ -186,7 +186,7 @@ extension NodeAddress {
         let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_" || $0 == "-") }
         guard isPlain, name.count <= 63, !name.hasPrefix("pg_") else {
             throw error(
-                url, subject: "a schema must have 1 to 63 letters, digits, _ and -, and must not begin with pg_")
+                url, problem: "a schema must have 1 to 63 letters, digits, _ and -, and must not begin with pg_")
         }
         return name == "public" ? nil : name
     }
@@ -196,7 +196,7 @@ extension NodeAddress {
             // The text may be the end of a password. Quote it only if the URL shows it too.
             let shown = text.printable
             let quoted = withoutSecrets(url).hasSuffix(shown) ? " '\(shown)'" : ""
-            throw error(url, subject: "the database\(quoted) is not a number from 0 to 65535 (\(escapingAdvice))")
+            throw error(url, problem: "the database\(quoted) is not a number from 0 to 65535 (\(escapingAdvice))")
         }
         return number
     }
@@ -220,14 +220,14 @@ extension NodeAddress {
                 continue
             }
             guard let high = digit(rest.next()), let low = digit(rest.next()) else {
-                throw error(url, subject: "two hexadecimal digits must follow %; write a literal % as %25")
+                throw error(url, problem: "two hexadecimal digits must follow %; write a literal % as %25")
             }
             bytes.append(high << 4 | low)
         }
         guard let decoded = String(validating: bytes, as: UTF8.self) else {
-            throw error(url, subject: "the % escapes are not valid UTF-8; write a literal % as %25")
+            throw error(url, problem: "the % escapes are not valid UTF-8; write a literal % as %25")
         }
-        guard !bytes.contains(0) else { throw error(url, subject: "a URL cannot contain %00") }
+        guard !bytes.contains(0) else { throw error(url, problem: "a URL cannot contain %00") }
         return decoded
     }
 }

@@ -21,7 +21,7 @@ extension NodeAddress {
 
     /// Hides secrets in the part after the scheme.
     private static func hidden(_ rest: Substring) -> String {
-        if optionsHoldAt(rest), let mark = firstMark(in: rest) {
+        if hasAtSignInOptions(rest), let mark = firstMark(in: rest) {
             let location = rest[..<mark]
             return location.utf8.contains(UInt8(ascii: "@")) ? "…" : hidden(location) + "?…"
         }
@@ -100,7 +100,7 @@ extension NodeAddress {
     }
 
     /// Whether the last @ seems to belong to the value of an option: `redis://host?password=p@ssword`.
-    static func optionsHoldAt(_ rest: Substring) -> Bool {
+    static func hasAtSignInOptions(_ rest: Substring) -> Bool {
         guard let mark = firstMark(in: rest), rest.utf8[mark] == UInt8(ascii: "?"),
             let at = rest.utf8.lastIndex(of: UInt8(ascii: "@")), mark < at
         else { return false }

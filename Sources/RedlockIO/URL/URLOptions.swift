@@ -61,5 +61,5 @@ struct URLOptions {
         return meaning
     }
 
-    func error(_ message: String) -> NodeAddress.ParseError { NodeAddress.error(url, subject: message) }
+    func error(_ message: String) -> NodeAddress.ParseError { NodeAddress.error(url, problem: message) }
 }

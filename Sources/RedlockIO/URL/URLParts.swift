@@ -23,7 +23,7 @@ struct URLParts {
         guard let scheme = URLScheme(url[..<separator.lowerBound]) else {
             throw NodeAddress.error(
                 url,
-                subject:
+                problem:
                     "unknown scheme; write redis://, rediss://, redis+sentinel://, redis+cluster://, unix://, postgres://, mysql:// or etcd://"
             )
         }
@@ -34,8 +34,8 @@ struct URLParts {
         let (credentials, afterCredentials) = NodeAddress.splitAtLastAt(searched)
         let address = rest[afterCredentials.startIndex...]
         // Otherwise a part of a password could be taken for the host, and be printed.
-        guard !NodeAddress.optionsHoldAt(searched), !address.contains("#") else {
-            throw NodeAddress.error(url, subject: "unexpected @ or # after the host (\(NodeAddress.escapingAdvice))")
+        guard !NodeAddress.hasAtSignInOptions(searched), !address.contains("#") else {
+            throw NodeAddress.error(url, problem: "unexpected @ or # after the host (\(NodeAddress.escapingAdvice))")
         }
         self.url = url
         self.scheme = scheme

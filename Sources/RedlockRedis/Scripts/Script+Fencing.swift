@@ -64,14 +64,14 @@ extension Script {
         return type(highest) == 'table' and highest or propose(count, count, ARGV[2], highest)
         """)
 
-    /// Does one step of deleting old numbers: raises the low-water mark, and deletes the given numbers that are not above the cutoff. Each
-    /// step is atomic, so a number is deleted only after the low-water mark has replaced it. A higher low-water mark deletes nothing more, because it
+    /// Does one step of deleting old fencing counters: raises the low-water mark, and deletes the given counters that are not above the cutoff. Each
+    /// step is atomic, so a counter is deleted only after the low-water mark has replaced it. A higher low-water mark deletes nothing more, because it
     /// may be a wrong one that an operator will lower. A low-water mark that clients may refuse is an error.
     ///
-    /// KEYS: the low-water mark's key, and the keys of numbers. ARGV: the cutoff in µs since 1970, its age in µs, and `1` for a dry run. The
-    /// cutoff is limited to the node's own time minus the age. Returns the low-water mark, and how many numbers were found, were deleted,
+    /// KEYS: the low-water mark's key, and the keys of counters. ARGV: the cutoff in µs since 1970, its age in µs, and `1` for a dry run. The
+    /// cutoff is limited to the node's own time minus the age. Returns the low-water mark, and how many counters were found, were deleted,
     /// are implausibly high, and could not be read.
-    package static let forgetNumbers = Script(
+    package static let forgetCounters = Script(
         """
         local time = redis.call('time')
         local cutoff = math.min(tonumber(ARGV[1]), time[1] * 1000000 + time[2] - tonumber(ARGV[2]))

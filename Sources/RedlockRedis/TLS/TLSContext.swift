@@ -2,7 +2,6 @@
 internal import CRedlockOpenSSL
 internal import RedlockIO
 internal import RedlockPlatform
-internal import RedlockPlatform
 
 /// OpenSSL's settings for connections: trusted authorities and this client's certificate. It does not change, so threads can
 /// share it.

@@ -42,7 +42,6 @@ extension BlockingConnection {
 #if TLS
 internal import CRedlockOpenSSL
 internal import RedlockPlatform
-internal import RedlockPlatform
 
 extension TLSSession {
     var peer: TLSPeer {

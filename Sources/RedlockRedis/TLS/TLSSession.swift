@@ -2,7 +2,6 @@
 internal import CRedlockOpenSSL
 internal import RedlockIO
 internal import RedlockPlatform
-internal import RedlockPlatform
 
 /// One TLS connection by OpenSSL. OpenSSL reads and writes memory instead of the socket, because its writes to sockets
 /// can raise SIGPIPE.
@@ -92,7 +91,7 @@ final class TLSSession: TransportSecurity {
             isEstablished = true
             return true
         }
-        try check(result, subject: "the handshake failed")
+        try check(result, message: "the handshake failed")
         return false
     }
 
@@ -101,7 +100,7 @@ final class TLSSession: TransportSecurity {
         libssl.ERR_clear_error()
         let result = unsafe bytes.withUnsafeBytes { unsafe libssl.SSL_write(ssl, $0.baseAddress, Int32($0.count)) }
         guard result != bytes.count else { return }
-        try check(result, subject: "TLS cannot send")
+        try check(result, message: "TLS cannot send")
         throw TLSFailure(.other, description: "TLS did not take all bytes")
     }
 
@@ -109,7 +108,7 @@ final class TLSSession: TransportSecurity {
         libssl.ERR_clear_error()
         let result = unsafe libssl.SSL_read(ssl, buffer.baseAddress, Int32(buffer.count))
         if result > 0 { return Int(result) }
-        try check(result, subject: "TLS cannot receive")
+        try check(result, message: "TLS cannot receive")
         return 0
     }
 
@@ -135,11 +134,11 @@ final class TLSSession: TransportSecurity {
 
 extension TLSSession {
     /// Throws the error of a result, unless OpenSSL only needs more bytes.
-    private func check(_ result: Int32, subject what: String) throws(TLSFailure) {
+    private func check(_ result: Int32, message: String) throws(TLSFailure) {
         switch unsafe libssl.SSL_get_error(ssl, result) {
         case SSL_ERROR_WANT_READ, SSL_ERROR_WANT_WRITE: return
         case SSL_ERROR_ZERO_RETURN: throw TLSFailure(.closed, description: "the node closed the connection")
-        default: throw failure(what)
+        default: throw failure(message)
         }
     }
 
@@ -222,7 +221,7 @@ extension TLSSession {
         return describeError(number)
     }
 
-    /// Keeps the server's certificate when it is refused. OpenSSL lets it go then, and a message names what it is for.
+    /// Keeps the server's certificate when it is refused. OpenSSL would free it, but the error message lists its names.
     private static func keepRefused(_ isValid: Int32, check: OpaquePointer?) -> Int32 {
         guard isValid == 0,
             let ssl = unsafe OpaquePointer(

@@ -33,8 +33,8 @@ package final class KnownServers {
         urlQuery.take()?.close()
     }
 
-    /// Counts a lookup, unless that would exceed ``lookupsPerSecond``.
-    func admitsLookup() -> Bool {
+    /// Counts a lookup. Returns false if it exceeds ``lookupsPerSecond``.
+    func admitLookup() -> Bool {
         let second = connectors.loop.time.nanoseconds / 1_000_000_000
         lookups = (second, second == lookups.second ? lookups.count + 1 : 1)
         return lookups.count <= Self.lookupsPerSecond

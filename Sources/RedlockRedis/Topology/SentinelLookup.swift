@@ -72,7 +72,7 @@ final class SentinelLookup: Lookup {
     }
 
     private func servers(in replies: [Reply], of sentinel: NodeAddress.Endpoint) throws(LinkFailure) -> Servers {
-        let primary = try primary(in: replies[0], of: sentinel).get()
+        let primary = try primary(in: replies[0], of: sentinel)
         guard let reached = Self.usableSentinels(in: replies[1]), case .list(let fields) = replies[2],
             let others = NodeFactsReader.setting("num-other-sentinels", words: fields).flatMap({ UInt16($0) }),
             let replicas = NodeFactsReader.setting("num-slaves", words: fields).flatMap({ UInt16($0) })
@@ -93,13 +93,12 @@ final class SentinelLookup: Lookup {
         }
     }
 
-    private func primary(in reply: Reply, of sentinel: NodeAddress.Endpoint) -> Result<
-        NodeAddress.Endpoint, LinkFailure
-    > {
+    private func primary(in reply: Reply, of sentinel: NodeAddress.Endpoint) throws(LinkFailure) -> NodeAddress.Endpoint
+    {
         if case .list(let words) = reply, words.count == 2, case .text(let host) = words[0],
             case .text(let port) = words[1], let primary = NodeAddress.Endpoint(host: host, port: port, from: sentinel)
         {
-            return .success(primary)
+            return primary
         }
         let reason =
             switch reply {
@@ -111,7 +110,7 @@ final class SentinelLookup: Lookup {
             case .error(let text): text
             default: "its reply is not an address"
             }
-        return .failure(LinkFailure("\(sentinel): \(reason)", kind: reply.turnsAway ? .turnedAway : .denied))
+        throw LinkFailure("\(sentinel): \(reason)", kind: reply.turnsAway ? .turnedAway : .denied)
     }
 
     /// The message is `NAME OLD-HOST OLD-PORT NEW-HOST NEW-PORT`.

@@ -15,8 +15,8 @@ internal import RedlockIO
         case preparing
         case idle
         case running
-        /// A statement failed. What was done before it is undone.
-        case undoing(SQLFailure)
+        /// A statement failed, and ROLLBACK is under way.
+        case rollingBack(SQLFailure)
         case closed
     }
 
@@ -40,7 +40,7 @@ internal import RedlockIO
     /// The text of the query under way, which the library reads from.
     private var text: UnsafeMutableBufferPointer<CChar>?
     /// The statement that each missing result belongs to; nil for those that begin or end a transaction.
-    private var owners: ArraySlice<Int?> = []
+    private var statementIndices: ArraySlice<Int?> = []
     private var results: [SQLResult] = []
     /// The result of ``MySQLStatements/server``.
     private var server: SQLResult?
@@ -66,7 +66,7 @@ internal import RedlockIO
         switch phase {
         case .dialling: connector.cancel()
         case .closed: return
-        case .preparing, .idle, .running, .undoing: break
+        case .preparing, .idle, .running, .rollingBack: break
         }
         phase = .closed
         // The library says goodbye to the server. That must not wait for a server that does not read.
@@ -103,14 +103,14 @@ extension MySQLConnection {
         do throws(EventLoop.SystemError) {
             socket = try ForeignSocket(unsafe libmariadb.mysql_get_socket(handle.pointer), interest: .read, loop: loop)
             {
-                [self] in ready()
+                [self] in handleReadiness()
             }
         } catch {
             return end(error.description, kind: .unreachable)
         }
         dialect.isMariaDB = unsafe libmariadb.mariadb_connection(handle.pointer) != 0
         let texts = MySQLStatements.settings + MySQLStatements.permissions
-        query(texts, owners: texts.map { _ in nil })
+        query(texts, statementIndices: texts.map { _ in nil })
     }
 }
 
@@ -122,18 +122,18 @@ extension MySQLConnection {
         guard case .idle = phase else { return }
         phase = .running
         var texts = ["START TRANSACTION", MySQLStatements.server]
-        var owners: [Int?] = [nil, nil]
+        var statementIndices: [Int?] = [nil, nil]
         for (index, statement) in statements.enumerated() {
             let own = MySQLStatements.texts(for: statement, dialect: dialect)
             texts += own
-            owners += own.map { _ in index }
+            statementIndices += own.map { _ in index }
         }
         results = Array(repeating: SQLResult(), count: statements.count)
-        query(texts + ["COMMIT"], owners: owners + [nil])
+        query(texts + ["COMMIT"], statementIndices: statementIndices + [nil])
     }
 
-    private func query(_ texts: [String], owners: [Int?]) {
-        self.owners = owners[...]
+    private func query(_ texts: [String], statementIndices: [Int?]) {
+        self.statementIndices = statementIndices[...]
         let bytes = texts.joined(separator: ";").utf8
         let text = UnsafeMutableBufferPointer<CChar>.allocate(capacity: bytes.count)
         _ = unsafe text.initialize(from: bytes.lazy.map { CChar(bitPattern: $0) })
@@ -144,7 +144,7 @@ extension MySQLConnection {
     }
 
     /// The socket is ready for what a call waits for.
-    private func ready() {
+    private func handleReadiness() {
         // Nothing was asked, so it is the end: the server stops, or the connection was idle for too long.
         guard call != nil else { return end("the server closed the connection", kind: .unreachable) }
         work(isStart: false)
@@ -209,12 +209,12 @@ extension MySQLConnection {
     }
 
     private func keep(_ result: SQLResult) {
-        guard let owner = owners.popFirst().flatMap({ $0 }) else {
+        guard let index = statementIndices.popFirst().flatMap({ $0 }) else {
             if !result.row.isEmpty { server = result }
             return
         }
-        results[owner].row += result.row
-        results[owner].changed += result.changed
+        results[index].row += result.row
+        results[index].changed += result.changed
     }
 
     private func finish() {
@@ -223,7 +223,7 @@ extension MySQLConnection {
         switch phase {
         case .preparing: handler(.opened)
         case .running: handler(.committed(results, server: server))
-        case .undoing(let failure): handler(.rolledBack(failure))
+        case .rollingBack(let failure): handler(.rolledBack(failure))
         case .dialling, .idle, .closed: preconditionFailure("a query ended that nobody began")
         }
     }
@@ -237,8 +237,8 @@ extension MySQLConnection {
         case .preparing where !message.isOfConnection:
             end(message.failure(of: nil).reason, kind: message.failure(of: nil).outage)
         case .running where !message.isOfConnection:
-            phase = .undoing(message.failure(of: owners.first.flatMap { $0 }))
-            query(["ROLLBACK"], owners: [nil])
+            phase = .rollingBack(message.failure(of: statementIndices.first.flatMap { $0 }))
+            query(["ROLLBACK"], statementIndices: [nil])
         default:
             end(message.outage.reason, kind: message.outage.kind)
         }

@@ -50,9 +50,9 @@ internal import RedlockPlatform
         _ = unsafe libmariadb.mysql_options(pointer, MYSQL_SET_CHARSET_NAME, "utf8mb4")
         // Otherwise the name `localhost` would mean a Unix socket.
         set(MYSQL_OPT_PROTOCOL, MYSQL_PROTOCOL_TCP.rawValue)
-        set(MYSQL_OPT_CONNECT_TIMEOUT, UInt32(SQLTable.patience))
+        set(MYSQL_OPT_CONNECT_TIMEOUT, UInt32(SQLTable.timeoutSeconds))
         // A link has its own deadlines.
-        if blocks { set(MYSQL_OPT_READ_TIMEOUT, UInt32(SQLTable.patience)) }
+        if blocks { set(MYSQL_OPT_READ_TIMEOUT, UInt32(SQLTable.timeoutSeconds)) }
         set(MYSQL_OPT_LOCAL_INFILE, 0 as UInt32)
         // Later versions of the library have other defaults.
         set(MYSQL_OPT_SSL_ENFORCE, (address.tls == nil ? 0 : 1) as Int8)

@@ -37,7 +37,7 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
         if isReadOnly { return failure(.server, text, .replica) }
         switch code {
         // A deadlock; a row that was changed meanwhile.
-        case 1_020, 1_213: return failure(.passing, text)
+        case 1_020, 1_213: return failure(.transient, text)
         case 1_205:
             return failure(.statement, "MySQL error \(code): \(SQLServer.locked)")
         case 1_044: return failure(.server, "\(text); check the database's name, or \(MySQLStatements.grant)", .denied)

@@ -25,7 +25,7 @@ enum MySQLStatements {
     ]
 
     /// Names the server of a transaction. It fails if the table has lost its primary key since the last probe, and keeps the key
-    /// there until the commit. Without the key, every take would insert a row of its own.
+    /// there until the commit. Without the key, every acquire would insert a row of its own.
     static let server =
         "SELECT @@hostname, @@port, @@server_id, (SELECT 1 FROM redlock FORCE INDEX (PRIMARY) WHERE FALSE)"
 
@@ -52,12 +52,12 @@ enum MySQLStatements {
 
     static let clock = "SELECT \(microseconds("UTC_TIMESTAMP(6)"))"
 
-    /// See ``BlockingTable/forgetNumbers(upTo:prefix:after:isDry:)``.
-    static func forgetNumbers(upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool) -> [String] {
-        let isNumber = "number > 0 AND LEFT(resource, \(prefix.count)) = \(literal(prefix))"
-        let isOld = "\(isNumber) AND number <= \(horizon) AND expires < UTC_TIMESTAMP(6)"
+    /// See ``BlockingTable/forgetCounters(upTo:prefix:after:isDry:)``.
+    static func forgetCounters(upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool) -> [String] {
+        let hasCounter = "number > 0 AND LEFT(resource, \(prefix.count)) = \(literal(prefix))"
+        let isOld = "\(hasCounter) AND number <= \(horizon) AND expires < UTC_TIMESTAMP(6)"
         let count =
-            "SELECT count(*), SUM(\(isOld)) INTO @numbers, @old FROM redlock WHERE \(page(after: cursor)) AND \(isNumber)"
+            "SELECT count(*), SUM(\(isOld)) INTO @numbers, @old FROM redlock WHERE \(page(after: cursor)) AND \(hasCounter)"
         return [findPage(after: cursor), count] + (isDry ? [] : [deletePage(after: cursor, where: isOld)])
             + ["SELECT @numbers, \(isDry ? "CAST(@old AS SIGNED)" : "ROW_COUNT()"), HEX(@last)"]
     }
@@ -66,7 +66,7 @@ enum MySQLStatements {
     static func texts(for statement: SQLStatement, dialect: Dialect) -> [String] {
         switch statement {
         case .acquire(let key, let ownerID, let milliseconds, let label, let isContended):
-            take(
+            acquire(
                 literal(key), values: values(ownerID, milliseconds: milliseconds, label: label),
                 isContended: isContended)
                 + ["SELECT 1 FROM redlock WHERE resource = \(literal(key)) AND token = '\(ownerID)'"]
@@ -76,12 +76,12 @@ enum MySQLStatements {
             ["UPDATE redlock SET expires = GREATEST(expires, \(end(milliseconds))) WHERE \(own(key, ownerID: ownerID))"]
         case .shorten(let key, let ownerID, let milliseconds):
             ["UPDATE redlock SET expires = \(end(milliseconds)) WHERE \(own(key, ownerID: ownerID))"]
-        case .raise(let key, let ownerID, let number):
+        case .raise(let key, let ownerID, let token):
             // A table that is being changed cannot be read, but a copy of its row can.
             [
                 """
-                UPDATE redlock SET number = \(number) WHERE \(own(key, ownerID: ownerID)) AND IF(number > 0, number, COALESCE(
-                (SELECT number FROM (SELECT number FROM redlock WHERE resource = '') AS line), 0)) < \(number)
+                UPDATE redlock SET number = \(token) WHERE \(own(key, ownerID: ownerID)) AND IF(number > 0, number, COALESCE(
+                (SELECT number FROM (SELECT number FROM redlock WHERE resource = '') AS line), 0)) < \(token)
                 """
             ]
         case .state(let key):
@@ -112,7 +112,7 @@ enum MySQLStatements {
                 FROM redlock WHERE resource = \(literal(key)) AND expires > UTC_TIMESTAMP(6)
                 """
             ]
-        case .number(let key):
+        case .counter(let key):
             ["SELECT number FROM redlock WHERE resource = \(literal(key)) AND number > 0"]
         case .clock:
             [clock]
@@ -186,7 +186,7 @@ enum MySQLStatements {
     /// is taking is left to that client.
     ///
     /// - Parameter values: The owner ID, the expiry and the holder.
-    private static func take(_ key: String, values: String, isContended: Bool) -> [String] {
+    private static func acquire(_ key: String, values: String, isContended: Bool) -> [String] {
         guard isContended else { return ["\(insert) VALUES (\(key), \(values)) \(update)"] }
         // A variable joins the statements: an UPDATE of a join can crash MariaDB 10.11.
         return [

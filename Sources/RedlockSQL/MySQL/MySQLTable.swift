@@ -32,11 +32,11 @@ struct MySQLTable: BlockingTable {
             """)
     }
 
-    func forgetNumbers(
+    func forgetCounters(
         upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool
     ) throws(SQLTable.Failure) -> SQLResult {
         var result = SQLResult()
-        for statement in MySQLStatements.forgetNumbers(upTo: horizon, prefix: prefix, after: cursor, isDry: isDry) {
+        for statement in MySQLStatements.forgetCounters(upTo: horizon, prefix: prefix, after: cursor, isDry: isDry) {
             result = try run(statement)
         }
         return result

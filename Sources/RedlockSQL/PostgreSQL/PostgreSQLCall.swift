@@ -27,7 +27,7 @@ extension SQLStatement {
             return [.prepared(.take, parameters)]
         case .extend(let key, let ownerID, let milliseconds): return own(.extend, key, ownerID, milliseconds)
         case .shorten(let key, let ownerID, let milliseconds): return own(.shorten, key, ownerID, milliseconds)
-        case .raise(let key, let ownerID, let number): return own(.raise, key, ownerID, number)
+        case .raise(let key, let ownerID, let token): return own(.raise, key, ownerID, token)
         case .state(let key): return [.prepared(.state, [.bytes(key)])]
         case .clear(let key, let ownerID):
             return [.prepared(.clear, [.bytes(key), .text(ownerID.description)])]
@@ -56,7 +56,7 @@ extension SQLStatement {
                     .write, [.bytes(key), .text(value.paddedVersion), .text(String(milliseconds)), .text(value.text)])
             ]
         case .holder(let key): return [.prepared(.holder, [.bytes(key)])]
-        case .number(let key): return [.prepared(.number, [.bytes(key)])]
+        case .counter(let key): return [.prepared(.number, [.bytes(key)])]
         case .subscribers(let key):
             return [.prepared(.subscribers, [.text(String(PostgreSQLChannel(key).number))])]
         case .clock: return [.prepared(.clock, [])]

@@ -40,8 +40,8 @@ package struct PostgreSQLChannel {
 
 /// The subscriptions of one connection.
 struct PostgreSQLSubscriptions {
-    /// Subscriptions with advisory locks of their own. A connection then has at most 25 locks, and the server has room for 64 for
-    /// each (`max_locks_per_transaction`). More would take the room of other programs.
+    /// Subscriptions with advisory locks of their own. A connection then has at most 25 locks, and the server has capacity for 64 for
+    /// each (`max_locks_per_transaction`). More would use up the share of other programs.
     static let counted = 24
 
     /// By the names of their channels.

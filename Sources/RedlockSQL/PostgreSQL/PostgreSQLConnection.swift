@@ -97,14 +97,14 @@ extension PostgreSQLConnection {
         self.handle = handle
         do throws(EventLoop.SystemError) {
             socket = try ForeignSocket(unsafe libpq.PQsocket(connection), interest: .read, loop: loop) { [self] in
-                ready()
+                handleReadiness()
             }
         } catch {
             return end(error.description, kind: .unreachable)
         }
         guard unsafe libpq.PQsetnonblocking(connection, 1) == 0, unsafe libpq.PQenterPipelineMode(connection) == 1
         else {
-            return endRunning()
+            return endWithLastError()
         }
         send(.text(PostgreSQLStatements.process))
         sync(expecting: [true])
@@ -164,11 +164,11 @@ extension PostgreSQLConnection {
     ) {
         // All parameters in one buffer, each with a zero behind it.
         var bytes: [UInt8] = []
-        var places: [Int] = []
+        var offsets: [Int] = []
         var lengths: [Int32] = []
         var formats: [Int32] = []
         for parameter in parameters {
-            let place = bytes.count
+            let offset = bytes.count
             switch parameter {
             case .text(let text):
                 bytes += text.utf8
@@ -177,15 +177,15 @@ extension PostgreSQLConnection {
                 bytes += key
                 formats.append(1)
             }
-            places.append(place)
-            lengths.append(Int32(bytes.count - place))
+            offsets.append(offset)
+            lengths.append(Int32(bytes.count - offset))
             bytes.append(0)
         }
         unsafe bytes.withUnsafeBytes { buffer in
-            let values = unsafe places.map { place in
-                unsafe buffer.baseAddress?.advanced(by: place).assumingMemoryBound(to: CChar.self)
+            let values = unsafe offsets.map { offset in
+                unsafe buffer.baseAddress?.advanced(by: offset).assumingMemoryBound(to: CChar.self)
             }
-            _ = unsafe body(Int32(places.count), values, lengths, formats)
+            _ = unsafe body(Int32(offsets.count), values, lengths, formats)
         }
     }
 
@@ -195,18 +195,18 @@ extension PostgreSQLConnection {
         results = []
         failure = nil
         isRunning = true
-        guard unsafe libpq.PQpipelineSync(connection) == 1 else { return endRunning() }
+        guard unsafe libpq.PQpipelineSync(connection) == 1 else { return endWithLastError() }
         flush()
     }
 
     private func flush() {
         let status = unsafe libpq.PQflush(connection)
-        guard status >= 0 else { return endRunning() }
+        guard status >= 0 else { return endWithLastError() }
         socket?.change(to: status == 0 ? .read : .readAndWrite)
     }
 
-    private func ready() {
-        guard unsafe libpq.PQconsumeInput(connection) == 1 else { return endRunning() }
+    private func handleReadiness() {
+        guard unsafe libpq.PQconsumeInput(connection) == 1 else { return endWithLastError() }
         flush()
         while isRunning, phase != .closed, unsafe libpq.PQisBusy(connection) == 0 { takeResult() }
         while phase != .closed, let message = unsafe libpq.PQnotifies(connection) {
@@ -215,13 +215,13 @@ extension PostgreSQLConnection {
             unsafe libpq.PQfreemem(message)
             if let key = subscriptions.keys[channel] { handler(.message(key: key, payload: payload)) }
         }
-        if phase != .closed, unsafe libpq.PQstatus(connection) == CONNECTION_BAD { endRunning() }
+        if phase != .closed, unsafe libpq.PQstatus(connection) == CONNECTION_BAD { endWithLastError() }
     }
 
     private func takeResult() {
         // Nil ends the results of one statement.
         guard let result = unsafe libpq.PQgetResult(connection) else {
-            if unsafe libpq.PQstatus(connection) == CONNECTION_BAD { endRunning() }
+            if unsafe libpq.PQstatus(connection) == CONNECTION_BAD { endWithLastError() }
             return
         }
         defer { unsafe libpq.PQclear(result) }
@@ -231,7 +231,7 @@ extension PostgreSQLConnection {
             if preambleLeft == 0, isPooled { server = unsafe SQLResult(result) }
             if expected.popFirst() == true { results.append(unsafe SQLResult(result)) }
         case PGRES_PIPELINE_SYNC:
-            committed()
+            finishTransaction()
         case PGRES_COPY_IN, PGRES_COPY_OUT, PGRES_COPY_BOTH:
             // libpq would return this result for ever.
             end("it answered with a COPY", kind: .turnedAway)
@@ -243,7 +243,7 @@ extension PostgreSQLConnection {
         }
     }
 
-    private func committed() {
+    private func finishTransaction() {
         isRunning = false
         guard failure != nil || expected.isEmpty else {
             return end("it answered too few statements", kind: .turnedAway)
@@ -255,7 +255,7 @@ extension PostgreSQLConnection {
         handler(.opened)
     }
 
-    private func endRunning() {
+    private func endWithLastError() {
         guard phase != .closed else { return }
         let text = failure?.reason ?? (unsafe String(cString: libpq.PQerrorMessage(connection)!))
         let outage = PostgreSQLMessage.outage(text)

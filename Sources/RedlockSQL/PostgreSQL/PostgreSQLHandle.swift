@@ -15,7 +15,7 @@ internal import RedlockCore
     /// How long one of several hosts may be silent before the next one is tried, in milliseconds.
     private static let hostTimeout: Int32 = 400
     private static let timedOut = DialFailure("connection timed out")
-    private static let timeout = Int32(SQLTable.patience) * 1_000
+    private static let timeout = Int32(SQLTable.timeoutSeconds) * 1_000
 
     /// Connects to the first host that accepts writes. It blocks, also on files: libpq reads `~/.pgpass` and certificates.
     ///

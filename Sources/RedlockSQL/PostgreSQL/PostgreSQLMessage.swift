@@ -41,7 +41,7 @@ enum PostgreSQLMessage {
         }
         switch code {
         // A deadlock; a conflict of transactions.
-        case "40P01", "40001": return failure(.passing, "PostgreSQL: \(text)")
+        case "40P01", "40001": return failure(.transient, "PostgreSQL: \(text)")
         case "55P03":
             return failure(.briefWait, "PostgreSQL: \(SQLServer.locked) (\(code))")
         case "22012": return failure(.server, "PostgreSQL: \(PostgreSQLTrust.refusal)", .denied)

@@ -107,7 +107,7 @@ struct PostgreSQLStatements {
     ///
     /// While an old snapshot is open, the server keeps every version of a row, and `resource = key` visits all of them. This reads
     /// the index backwards, so it begins at the end of the table, where the newest usually is. But a change by location misses a
-    /// row that another transaction moves meanwhile. A take is then repeated, and the holder's changes look again by key.
+    /// row that another transaction moves meanwhile. An acquire is then repeated, and the holder's changes look again by key.
     private func location(of key: String) -> String {
         "(SELECT ctid FROM \(table) WHERE resource BETWEEN \(key) AND \(key) ORDER BY resource DESC LIMIT 1)"
     }
@@ -162,7 +162,7 @@ struct PostgreSQLStatements {
         """
     }
 
-    /// The fencing token of a row, or the low-water mark if it has none.
+    /// The fencing counter of a row, or the low-water mark if it has none.
     private var highest: String {
         """
         CASE WHEN number > 0 THEN number
@@ -260,14 +260,14 @@ struct PostgreSQLStatements {
         """
     }
 
-    /// See ``BlockingTable/forgetNumbers(upTo:prefix:after:isDry:)``.
-    func forgetNumbers(upTo horizon: Int64, prefix: [UInt8], after location: String, isDry: Bool) -> String {
-        let page = "resource > decode('\(location.filter(\.isHexDigit))', 'hex')"
-        let numbers = """
+    /// See ``BlockingTable/forgetCounters(upTo:prefix:after:isDry:)``.
+    func forgetCounters(upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool) -> String {
+        let page = "resource > decode('\(cursor.filter(\.isHexDigit))', 'hex')"
+        let counters = """
             FROM \(table) WHERE \(page) AND resource <= (TABLE last) AND number > 0
             AND substring(resource FOR \(prefix.count)) = decode('\(prefix.hexadecimal)', 'hex')
             """
-        let old = "SELECT resource \(numbers) AND number <= \(horizon) AND expires < clock_timestamp()"
+        let old = "SELECT resource \(counters) AND number <= \(horizon) AND expires < clock_timestamp()"
         // The low-water mark is read again, because a pooler may have chosen another server since it was raised.
         let deletion = """
             DELETE FROM \(table) WHERE resource = ANY (ARRAY (
@@ -277,7 +277,7 @@ struct PostgreSQLStatements {
             WITH last AS (SELECT resource FROM (SELECT resource FROM \(table) WHERE \(page)
             ORDER BY resource LIMIT \(Cleaning.pageRows)) page ORDER BY resource DESC LIMIT 1),
             old AS (\(isDry ? old : deletion))
-            SELECT (SELECT count(*) \(numbers)), count(*), encode((TABLE last), 'hex') FROM old
+            SELECT (SELECT count(*) \(counters)), count(*), encode((TABLE last), 'hex') FROM old
             """
     }
 

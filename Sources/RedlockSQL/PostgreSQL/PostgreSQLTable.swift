@@ -36,10 +36,10 @@ final class PostgreSQLTable: BlockingTable {
             """)
     }
 
-    func forgetNumbers(
+    func forgetCounters(
         upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool
     ) throws(SQLTable.Failure) -> SQLResult {
-        try run(statements.forgetNumbers(upTo: horizon, prefix: prefix, after: cursor, isDry: isDry))
+        try run(statements.forgetCounters(upTo: horizon, prefix: prefix, after: cursor, isDry: isDry))
     }
 
     @discardableResult

@@ -22,14 +22,14 @@ enum PostgreSQLTrust {
         SELECT 1 / (count(*) = 0)::int
         FROM pg_class own JOIN pg_namespace space ON space.oid = relnamespace JOIN pg_database ON datname = current_database()
         WHERE own.oid = '\(table)'::regclass
-        AND (\(hasStrangeOwner) OR (\(isPrivileged) AND (\(hasCode) OR \(isOpenToLesserRole))))
+        AND (\(hasUntrustedOwner) OR (\(isPrivileged) AND (\(hasCode) OR \(isOpenToLesserRole))))
         """
     }
 
     /// The schema `public` comes with the database, so no stranger has made it.
     private static let schemaOwner = "CASE WHEN nspname = 'public' THEN relowner ELSE nspowner END"
 
-    private static let hasStrangeOwner = """
+    private static let hasUntrustedOwner = """
         EXISTS (SELECT FROM unnest(ARRAY[relowner, \(schemaOwner)]) owner
         WHERE owner <> datdba AND NOT pg_has_role(owner, current_user, 'MEMBER'))
         """

@@ -70,7 +70,7 @@ import Testing
     ) -> [BlockingClient.Answer] {
         let keys = [Command.lowWaterMarkKey] + ["a", "b", "c", "d", "e", "g"].map { "\($0):fencing" }
         let answer = cluster.nodes[0].command(
-            ["EVAL", Script.forgetNumbers.source, "7"] + keys + [String(cutoff), String(age), dry ? "1" : "0"])
+            ["EVAL", Script.forgetCounters.source, "7"] + keys + [String(cutoff), String(age), dry ? "1" : "0"])
         guard case .array(let elements) = answer else {
             Issue.record("\(String(describing: answer))")
             return []
@@ -128,7 +128,7 @@ import Testing
         cluster.nodes[0].command("SET", "a:fencing", "1")
         guard
             case .error(let text) = cluster.nodes[0].command(
-                "EVAL", Script.forgetNumbers.source, "1", Command.lowWaterMarkKey, "100", "0", "0")
+                "EVAL", Script.forgetCounters.source, "1", Command.lowWaterMarkKey, "100", "0", "0")
         else { throw CancellationError() }
         #expect(text.hasPrefix("FENCING the low-water mark of the fencing counters is not a whole number"))
         #expect(cluster.nodes[0].command("EXISTS", "a:fencing") == .integer(1))

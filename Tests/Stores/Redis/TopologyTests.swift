@@ -70,7 +70,7 @@ import Testing
     func lookups() throws {
         let known = KnownServers(loop: try EventLoop())
         // A new second may begin meanwhile.
-        let admitted = (0..<1_000).count { _ in known.admitsLookup() }
+        let admitted = (0..<1_000).count { _ in known.admitLookup() }
         #expect((KnownServers.lookupsPerSecond..<10 * KnownServers.lookupsPerSecond).contains(admitted))
     }
 

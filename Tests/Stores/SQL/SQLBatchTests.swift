@@ -72,7 +72,7 @@ struct SQLBatchTests {
     @Test("A deadlock is repeated three times, then its statement counts as failed")
     func deadlock() {
         var batch = Self.apart(["a", "b"])
-        let failure = SQLFailure(scope: .passing, statement: 0, reason: "ERR deadlock")
+        let failure = SQLFailure(scope: .transient, statement: 0, reason: "ERR deadlock")
         for _ in 1...3 {
             batch.recordFailure(failure)
             #expect(Self.keys(batch) == ["a", "b"])
