@@ -5,7 +5,7 @@ import RedlockPlatform
 /// The work of `redlock acquire`. It either prints a ticket and succeeds, or leaves no lock.
 @MainThread
 final class Acquisition {
-    /// How often a full pipe is checked for room.
+    /// How often a full pipe is polled.
     private static let interval = Duration.milliseconds(20)
 
     private let redlock: Redlock
@@ -67,7 +67,7 @@ final class Acquisition {
         while !rest.isEmpty {
             MainLoop.shared.takePendingSignals()
             guard signal == nil, lease.isValid else { return "its lease has ended" }
-            // A pipe with room takes a whole ticket, so the write does not block.
+            // A writable pipe takes a whole ticket, so the write does not block.
             var entry = pollfd(fd: STDOUT_FILENO, events: Int16(POLLOUT), revents: 0)
             guard unsafe poll(&entry, 1, 0) == 1 else {
                 await MainThread.sleep(until: .now + Self.interval)

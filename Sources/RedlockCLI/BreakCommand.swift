@@ -40,8 +40,8 @@ enum BreakCommand {
             let before = try await redlock.statuses(of: resource.all).filter {
                 $0.nodes.contains { $0.owners.has(ownerID) }
             }
-            let isAsked = !arguments.has("yes") && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1
-            if isAsked, !before.isEmpty {
+            let needsConfirmation = !arguments.has("yes") && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1
+            if needsConfirmation, !before.isEmpty {
                 Console.complain("\(before.lines)\nIts holder may work on for up to 5 s. Take the lock away? [y/N]")
                 guard await isConfirmed() else {
                     Console.complain("nothing was changed")
@@ -59,23 +59,23 @@ enum BreakCommand {
             }
             let after = try await redlock.statuses(of: resource.all)
             // Nodes may answer, and refuse the deletion.
-            let isKept = after.contains { $0.holders.has(ownerID) }
-            if deleted > 0 || isKept {
+            let isStillHeld = after.contains { $0.holders.has(ownerID) }
+            if deleted > 0 || isStillHeld {
                 Console.say("deleted on \(deleted) of \(redlock.nodes.count) nodes. Now \(after.lines)")
             } else {
                 Console.say("no node that answers has a key with this owner ID; \(after.lines)")
             }
-            if isKept {
+            if isStillHeld {
                 Console.complain("redlock break: too few nodes deleted the key; `redlock doctor` says why")
             }
-            return isKept || after.contains { $0.state == .unclear }
-                ? ExitCode.unavailable : deleted > 0 ? 0 : ExitCode.free
+            let isUnclear = after.contains { $0.state == .unclear }
+            if isStillHeld || isUnclear { return ExitCode.unavailable }
+            return deleted > 0 ? 0 : ExitCode.free
         }
     }
 
-    /// Reads the answer on a thread of its own, so that signals end the program meanwhile.
     private static func isConfirmed() async -> Bool {
-        let answer = await Task.detached { StandardLine.read() }.value
+        let answer = await StandardLine.read()
         return ["y", "yes"].contains(answer.lowercased())
     }
 }

@@ -14,12 +14,12 @@ struct ControllingTerminal: Sendable {
         descriptor = opened >= 0 ? opened : nil
     }
 
-    var isThere: Bool { descriptor != nil }
+    var exists: Bool { descriptor != nil }
 
     var hasHungUp: Bool { descriptor.map { tcgetpgrp($0) < 0 } ?? false }
 
     /// Whether this program is in the foreground now. The shell may have put it into the background meanwhile.
-    var isOurs: Bool { belongs(to: getpgrp()) }
+    var isInForeground: Bool { belongs(to: getpgrp()) }
 
     /// Whether this process group is in the foreground now.
     func belongs(to group: pid_t) -> Bool {
@@ -28,7 +28,7 @@ struct ControllingTerminal: Sendable {
 
     /// Gives the terminal to a process group, if this program has it.
     func give(to group: pid_t) {
-        guard isOurs, let descriptor else { return }
+        guard isInForeground, let descriptor else { return }
         tcsetpgrp(descriptor, group)
         // The group may have asked for the terminal before it had it, and the kernel may have stopped it for that.
         kill(-group, SIGCONT)

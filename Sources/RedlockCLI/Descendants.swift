@@ -11,7 +11,7 @@ struct Descendants {
         fileprivate let parent: pid_t
         fileprivate let group: pid_t
         fileprivate let name: Substring
-        /// Whether only its status is left for its parent.
+        /// Whether the process is a zombie.
         let hasEnded: Bool
         let isStopped: Bool
 
@@ -36,7 +36,7 @@ struct Descendants {
     }
 
     /// The children that this program had before COMMAND, from a shell that became this program by `exec`.
-    private let strangers = Set(Self.all().filter { $0.parent == getpid() }.map(\.id))
+    private let inheritedChildren = Set(Self.all().filter { $0.parent == getpid() }.map(\.id))
 
     /// All processes; none if this program has no child, because that is quick to find out.
     private static func all() -> [Member] {
@@ -45,9 +45,9 @@ struct Descendants {
     }
 
     /// - Parameter isSkipped: Whether to leave out the descendants of a process.
-    func members(below isSkipped: (Member) -> Bool = { _ in false }) -> [Member] {
+    func members(skippingBelow isSkipped: (Member) -> Bool = { _ in false }) -> [Member] {
         let children = Dictionary(grouping: Self.all(), by: \.parent)
-        var found = children[getpid(), default: []].filter { !strangers.contains($0.id) }
+        var found = children[getpid(), default: []].filter { !inheritedChildren.contains($0.id) }
         var index = 0
         while index < found.count {
             if !isSkipped(found[index]) { found += children[found[index].id] ?? [] }
@@ -58,7 +58,7 @@ struct Descendants {
 
     /// While a descendant is left, this program has a child, which stays in /proc until its status is collected. So processes that
     /// fork and end during the search cannot hide the rest.
-    func areThere(of command: ChildProcess) -> Bool { command.hasGroup || !members().isEmpty }
+    func anyRemain(of command: ChildProcess) -> Bool { command.hasGroup || !members().isEmpty }
 
     /// Signals the command's group, and the descendants outside of it. A nested `redlock` passes the signal on by itself.
     ///

@@ -42,8 +42,7 @@ extension Diagnosis {
         }
         guard !rows.isEmpty else { return [] }
         let header = ["node", "TLS", "cipher", "certificate for", "expires in", "signed by"]
-        let lines = Columns.aligned([header] + rows, left: header.count)
-        return [([Console.styled(lines[0], style: .strong)] + lines.dropFirst()).joined(separator: "\n")]
+        return [Columns.table(header: header, rows: rows)]
     }
 
     /// Whether the node votes, or why it does not, in one or two words.

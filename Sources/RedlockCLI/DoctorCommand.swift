@@ -44,7 +44,7 @@ enum DoctorCommand {
             } else if Console.outputIsScreen {
                 Console.redraw("\(Timestamp.now)  every \(interval.argument), Ctrl-C ends\n\n" + diagnosis.text)
             } else {
-                for line in diagnosis.news(since: last) { Console.say("\(Timestamp.now) \(line)") }
+                for line in diagnosis.changes(since: last) { Console.say("\(Timestamp.now) \(line)") }
             }
             last = diagnosis
             await MainThread.sleepWhileOutputIsRead(until: next)

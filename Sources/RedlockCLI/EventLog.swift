@@ -13,11 +13,11 @@ struct EventLog: Sendable {
     }
 
     /// How long a wait lasts before a line says, once, what the program waits for.
-    static let patience = Duration.seconds(3)
+    static let noticeDelay = Duration.seconds(3)
 
     private struct Wait {
         /// Counts the waits that have ended.
-        var number = 0
+        var generation = 0
         /// The outer `redlock run` that holds the lock; nil after it was printed.
         var parent: HeldLocks.Holder?
         var notice: WaitNotice
@@ -29,8 +29,7 @@ struct EventLog: Sendable {
     /// - Parameter isEndless: Whether the program waits for the lock without a limit.
     init(format: Format, isEndless: Bool = false) {
         self.format = format
-        wait = Locked(
-            Wait(notice: WaitNotice(isEndless: isEndless)))
+        wait = Locked(Wait(notice: WaitNotice(isEndless: isEndless)))
     }
 
     /// Creates the client whose events this prints.
@@ -44,8 +43,8 @@ struct EventLog: Sendable {
 
     /// Prints an event. The calling thread serves the lock, so the function must not block.
     func log(_ event: Redlock.Event) {
-        if event.kind == .retry { reportRetry(event) }
-        if event.kind == .acquired || event.kind == .refused { wait.withLock { $0.number += 1 } }
+        if event.kind == .retry { warnIfHeldByParent(event) }
+        if event.kind == .acquired || event.kind == .refused { wait.withLock { $0.generation += 1 } }
         if let text = wait.withLock({ $0.notice.line(after: event, at: .now) }), let resource = event.resource {
             waiting(for: resource, reason: text)
         }
@@ -55,7 +54,7 @@ struct EventLog: Sendable {
         case .text:
             // Every vote, and every attempt of a long wait, would be too many lines.
             let isRepetition = event.attempt > 1 && (event.kind == .attempt || event.kind == .retry)
-            if event.kind != .vote, !isRepetition { Console.complain("redlock: \(Self.words("\(event)"))") }
+            if event.kind != .vote, !isRepetition { Console.complain("redlock: \(Self.withOptionNames("\(event)"))") }
         case .json:
             var object = JSONObject(event: event.kind.rawValue)
             if let resource = event.resource { object.add("resource", value: resource.jsonText) }
@@ -70,7 +69,7 @@ struct EventLog: Sendable {
             if let waited = event.waited { object.add("waited_us", value: waited.microseconds) }
             if let held = event.held { object.add("held_us", value: held.microseconds) }
             if let pause = event.pause { object.add("pause_us", value: pause.microseconds) }
-            if !event.reason.isEmpty { object.add("reason", value: Self.words(event.reason)) }
+            if !event.reason.isEmpty { object.add("reason", value: Self.withOptionNames(event.reason)) }
             if !event.votes.isEmpty { object.add("votes", values: event.votes.map(\.json)) }
             Console.complain(object.text)
         }
@@ -85,7 +84,7 @@ struct EventLog: Sendable {
         case .recovered: Console.complain("redlock: lock '\(event.resource ?? "")' is no longer at risk")
         case .sameServer, .nodeEvicts, .nodeUnverified:
             // The set-up has a mistake, and is less safe than it seems.
-            if let node = event.node { Console.complain("redlock: \(node): \(Self.words(event.reason))") }
+            if let node = event.node { Console.complain("redlock: \(node): \(Self.withOptionNames(event.reason))") }
         case .runFailed:
             let next =
                 event.code == .attemptsExhausted ? "no attempt is left" : "the run can be started again"
@@ -102,7 +101,7 @@ struct EventLog: Sendable {
     }
 
     /// Converts a text of the library to the command's terms: settings become options.
-    static func words(_ text: String) -> String {
+    static func withOptionNames(_ text: String) -> String {
         let settings = [
             "Configuration.maximumHold": "--max-hold", "JobPolicy.attempts": "--attempts",
             "Configuration.keyPrefix": "--key-prefix",
@@ -138,39 +137,39 @@ extension EventLog {
         }
     }
 
-    /// Prints what the program is about to wait for. Call it before any node is asked.
+    /// Schedules the notice for a long wait. Call it before any node is asked.
     ///
     /// - Parameter parent: The outer `redlock run` that says that it holds the lock.
     @MainThread
     func beginWait(for resource: Resource, on redlock: Redlock, heldByParent parent: HeldLocks.Holder?) {
         wait.withLock { $0.parent = parent }
         guard parent == nil else { return }
-        let number = wait.withLock { $0.number }
+        let generation = wait.withLock { $0.generation }
         MainThread.start {
-            await MainThread.sleep(until: .now + Self.patience)
+            await MainThread.sleep(until: .now + Self.noticeDelay)
             let text = wait.withLock {
-                $0.number == number ? $0.notice.reminder(isWatched: Console.errorsAreWatched, at: .now) : nil
+                $0.generation == generation ? $0.notice.reminder(isWatched: Console.errorsAreWatched, at: .now) : nil
             }
             guard let text else { return }
             let holder = wait.withLock { $0.notice.isBehindHolder } ? await redlock.holder(of: resource) : nil
-            guard wait.withLock({ $0.number == number }) else { return }
+            guard wait.withLock({ $0.generation == generation }) else { return }
             waiting(for: holder?.resource ?? resource, reason: holder.map { "it is held by \($0.name)" } ?? text)
         }
     }
 
     private func waiting(for resource: Resource, reason: String) {
-        warning("waiting for '\(resource)': \(Self.words(reason))", event: "waiting")
+        warning("waiting for '\(resource)': \(Self.withOptionNames(reason))", event: "waiting")
     }
 
-    /// - Parameter mayLeave: Whether to name the option with which the program would not wait.
-    func waitingForDescendants(_ members: [Descendants.Member], mayLeave: Bool) {
+    /// - Parameter suggestsReleaseAtExit: Whether to name the option with which the program would not wait.
+    func waitingForDescendants(_ members: [Descendants.Member], suggestsReleaseAtExit: Bool) {
         let names = members.filter { !$0.hasEnded }.map { "\($0)" + ($0.isStopped ? " stopped" : "") }.joined(
             separator: ", "
         ).excerpt(120)
         warning(
             "the command has ended; waiting for its descendants"
                 + (names.isEmpty ? "" : ": \(names)")
-                + (mayLeave ? ". The lock is held until then, unless you use --release-at-exit" : ""),
+                + (suggestsReleaseAtExit ? ". The lock is held until then, unless you use --release-at-exit" : ""),
             event: "waitingForDescendants")
     }
 
@@ -184,7 +183,7 @@ extension EventLog {
         }
     }
 
-    private func reportRetry(_ event: Redlock.Event) {
+    private func warnIfHeldByParent(_ event: Redlock.Event) {
         let parent = wait.withLock { wait in
             let isHeld = event.votes.contains { $0.kind == .heldByAnother }
             return isHeld ? wait.parent.take() : nil
@@ -202,7 +201,7 @@ extension EventLog {
         }
     }
 
-    func logCommandEnd(exitCode: Int32) {
+    func commandEnded(exitCode: Int32) {
         switch format {
         case .quiet: break
         case .text: Console.complain("redlock: command ended, exit code \(exitCode)")

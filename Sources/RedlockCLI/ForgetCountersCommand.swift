@@ -13,7 +13,7 @@ import RedlockEtcd
 import RedlockSQL
 #endif
 
-/// `redlock admin forget-counters`: deletes fencing tokens that have not changed for a long time, node by node.
+/// `redlock admin forget-counters`: deletes fencing counters that have not changed for a long time, node by node.
 enum ForgetCountersCommand {
     private static let ageLimits: ClosedRange<Duration> = .seconds(3_600) ... .seconds(3_650 * 86_400)
     private static let rateLimits = 1_000...1_000_000
@@ -45,13 +45,7 @@ enum ForgetCountersCommand {
         removal.keySpaces = try NodeOptions.keySpaces(arguments)
         removal.isDry = arguments.has("dry-run")
         removal.rate = try arguments.number("rate", rateLimits, otherwise: removal.rate)
-        let addresses: [NodeAddress]
-        do {
-            addresses = try NodeAddress.set(
-                of: try NodeOptions.urls(arguments), tls: try NodeOptions.tls(arguments).settings)
-        } catch let error as NodeAddress.ParseError {
-            throw UsageError("\(error)")
-        }
+        let addresses = try NodeOptions.addresses(arguments)
         let asJSON = arguments.has("json")
         var isComplete = true
         for address in addresses {
@@ -61,7 +55,11 @@ enum ForgetCountersCommand {
                 }
                 if address.store != .redis { return removal.runOnStore(at: address, progress: progress) }
                 return removal.run(
-                    on: address, pause: { (usleep(UInt32($0.count / 1_000)), true).1 }, progress: progress)
+                    on: address,
+                    pause: { time in
+                        _ = usleep(UInt32(time.count / 1_000))
+                        return true
+                    }, progress: progress)
             }.value
             Console.endProgress()
             isComplete = isComplete && report.failure == nil
@@ -76,20 +74,20 @@ enum ForgetCountersCommand {
 }
 
 extension CounterRemoval {
-    /// Removes numbers from a node of another store than Redis. It blocks.
+    /// Removes fencing counters from a node of another store than Redis. It blocks.
     fileprivate func runOnStore(at address: NodeAddress, progress: (Report) -> Void) -> Report {
         var report = Report()
         #if Etcd
         if address.store == .etcd {
-            func showProgress(_ found: EtcdCounters.Report) {
+            func updateReport(_ found: EtcdCounters.Report) {
                 report.lowWaterMark = found.lowWaterMark
-                report.numbers = Int64(found.numbers)
+                report.counters = Int64(found.counters)
                 report.deleted = Int64(found.deleted)
                 report.failure = found.failure
             }
-            showProgress(
+            updateReport(
                 EtcdCounters.forget(upTo: cutoff, age: age, at: address, prefix: keySpaces[0].prefix, isDry: isDry) {
-                    showProgress($0)
+                    updateReport($0)
                     progress(report)
                 })
             return report
@@ -97,9 +95,9 @@ extension CounterRemoval {
         #endif
         #if PostgreSQL || MySQL
         do throws(SQLTable.Failure) {
-            try SQLNumbers.forget(upTo: cutoff, age: age, at: address, prefix: keySpaces[0].prefix, isDry: isDry) {
+            try SQLCounters.forget(upTo: cutoff, age: age, at: address, prefix: keySpaces[0].prefix, isDry: isDry) {
                 report.lowWaterMark = $0.lowWaterMark
-                report.numbers = $0.numbers
+                report.counters = $0.counters
                 report.deleted = $0.deleted
                 progress(report)
             }
@@ -113,7 +111,7 @@ extension CounterRemoval {
 
 extension CounterRemoval.Report {
     fileprivate func summary(isDry: Bool) -> String {
-        var text = "\(numbers) counters, \(deleted) \(isDry ? "would be deleted" : "deleted")"
+        var text = "\(counters) counters, \(deleted) \(isDry ? "would be deleted" : "deleted")"
         if lowWaterMark > 0 { text += ", low-water mark \(lowWaterMark)" }
         if implausible > 0 { text += ", \(implausible) above 2^52 (redlock doctor --resource NAME finds bad ones)" }
         if others > 0 { text += ", \(others) keys kept because they hold no number" }
@@ -127,7 +125,7 @@ extension CounterRemoval.Report {
         object.add("node", value: node)
         object.add("dry_run", value: isDry)
         object.add("low_water_mark", value: Int(lowWaterMark))
-        object.add("numbers", value: Int(numbers))
+        object.add("numbers", value: Int(counters))
         object.add("deleted", value: Int(deleted))
         object.add("implausible", value: Int(implausible))
         object.add("others", value: Int(others))

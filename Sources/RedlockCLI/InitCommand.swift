@@ -11,7 +11,7 @@ import RedlockSQL
 enum InitCommand {
     static let subcommand = Subcommand(
         "init", summary: "prepares new nodes, so that they grant at once",
-        options: RecordEditor.options + [.init("dry-run", help: "change nothing; print the SQL")],
+        options: NodeOptions.options + [.init("dry-run", help: "change nothing; print the SQL")],
         notes: """
             It declares Redis nodes empty, unless clients have used any of the nodes. Never
             run it after a restart. On SQL servers it creates the table.
@@ -22,7 +22,7 @@ enum InitCommand {
 
     private static func run(_ arguments: Arguments) async throws -> Int32 {
         _ = try arguments.words(atMost: 0)
-        let addresses = try RecordEditor.addresses(arguments)
+        let addresses = try NodeOptions.addresses(arguments)
         let keySpaces = try NodeOptions.keySpaces(arguments)
         let isDry = arguments.has("dry-run")
         let isComplete = await Task.detached {

@@ -15,8 +15,8 @@ final class Job {
         }
     }
 
-    /// The lock was over right before the command was to start.
-    struct LockIsOver: Error {}
+    /// The lease expired right before the command was to start.
+    struct LeaseExpired: Error {}
 
     /// The settings for the command from the arguments of `redlock run`.
     struct Settings: Sendable {
@@ -25,11 +25,11 @@ final class Job {
         let grace: Duration
         /// Whether the grace period lasts beyond the lock.
         let mayOutlastLock: Bool
-        let rest: Rest
+        let descendantPolicy: DescendantPolicy
     }
 
-    /// What becomes of the other processes of the group when the command has ended.
-    enum Rest: Sendable {
+    /// What becomes of the command's descendants when the command has ended.
+    enum DescendantPolicy: Sendable {
         /// They work on, under the lock.
         case awaited
         /// They get SIGTERM, and SIGKILL after the grace period.
@@ -43,7 +43,7 @@ final class Job {
         /// The command's exit code, as a shell would report it.
         let exitCode: Int32
         /// How the command was ended because the lock was lost; nil if it ran to its end.
-        let ending: Ending?
+        let termination: Termination?
         /// A signal that may have cut the work short.
         let interruption: Int32?
         /// Whether INT or QUIT ended the command: it died of the signal, or ended right after it.
@@ -53,7 +53,7 @@ final class Job {
     }
 
     /// The attempt to end the command because the lock is lost.
-    struct Ending: Sendable {
+    struct Termination: Sendable {
         let start: ContinuousClock.Instant
         /// The processes that could not be ended, because this user may not signal them.
         var notPermitted = Spared.nobody
@@ -66,6 +66,14 @@ final class Job {
         case command
         /// The processes of the group that were left when the command had ended.
         case restOfGroup
+    }
+
+    /// The end of the command's own process. Its descendants may still run.
+    private struct CommandEnd {
+        let exitCode: Int32
+        let time: ContinuousClock.Instant
+        /// The key that killed the command, if any.
+        let key: TerminalKey?
     }
 
     private enum State {
@@ -83,16 +91,16 @@ final class Job {
     /// The interval at which the command's group is checked after the command itself has ended. Nothing reports the
     /// end of the group's other members.
     private static let groupInterval = Duration.milliseconds(20)
-    /// How long the rest of the group may run before a line says so. Then its members are read at this interval.
-    private static let groupPatience = Duration.seconds(3)
+    /// How long the rest of the group may run before a line says so.
+    private static let descendantsNoticeDelay = Duration.seconds(3)
     /// For how long SIGKILL is repeated.
-    private static let killPatience = Duration.milliseconds(500)
+    private static let killTimeout = Duration.milliseconds(500)
     /// If the command ends within this time after a signal, it counts as ended by the signal.
     private static let reactionTime = Duration.seconds(1)
     /// The time from SIGTSTP to SIGSTOP, for processes that do not stop by themselves. An inner `redlock run` must be done
     /// before the outer one stops it.
     private static let stopTime = Duration.milliseconds(800 >> HeldLocks.inherited.depth)
-    private static let requestsToEnd = [SIGHUP, SIGINT, SIGQUIT, SIGTERM]
+    private static let terminationSignals = [SIGHUP, SIGINT, SIGQUIT, SIGTERM]
 
     private let settings: Settings
     private let log: EventLog
@@ -100,11 +108,11 @@ final class Job {
     private let descendants = Descendants()
     private var state = State.waiting
     private var validity: () -> Duration = { .zero }
-    private var ending: Ending?
+    private var termination: Termination?
     /// When the rest of the group gets SIGKILL; nil if it may run on.
     private var killTime: ContinuousClock.Instant?
-    /// When each signal last came that may have cut the work short.
-    private var requests: [Int32: ContinuousClock.Instant] = [:]
+    /// The signals that may have cut the work short, each with the time when it last came.
+    private var interruptions: [Int32: ContinuousClock.Instant] = [:]
     /// The caller that is resumed when the command has ended.
     private var waiting: CheckedContinuation<Void, Never>?
     /// This program was asked to stop, and waits for the command to stop.
@@ -137,7 +145,7 @@ final class Job {
     /// Whether the command has ended by itself with an error, within this time of its start.
     func hasFailed(within time: Duration) -> Bool { failedAfter.map { $0 < time } ?? false }
 
-    var isAskedToEnd: Bool { requests[SIGTERM] != nil || requests[SIGINT] != nil }
+    var isAskedToEnd: Bool { interruptions[SIGTERM] != nil || interruptions[SIGINT] != nil }
     var hasStarted: Bool { if case .waiting = state { false } else { true } }
     var isOver: Bool { if case .over = state { true } else { false } }
 }
@@ -150,24 +158,25 @@ extension Job {
     /// - Parameters:
     ///   - environment: Variables for the command, in addition to this program's own.
     ///   - validity: How long the lock is still held. It is called right before the start, and before the command continues after a stop.
-    /// - Throws: ``StartError``; ``LockIsOver``; `CancellationError` if a signal came before the start.
+    /// - Throws: ``StartError``; ``LeaseExpired``; `CancellationError` if a signal came before the start.
     func run(environment: [[UInt8]], validity: @escaping () -> Duration) async throws -> Outcome {
         self.validity = validity
         // A signal that came with the grant was meant for this program.
         MainLoop.shared.takePendingSignals()
         if signalBeforeStart != nil { throw CancellationError() }
-        guard validity() > .zero else { throw LockIsOver() }
-        let (start, child) = (ContinuousClock.now, try start(environment))
+        guard validity() > .zero else { throw LeaseExpired() }
+        let startTime = ContinuousClock.now
+        let child = try start(environment)
         let tether = cprocess_tether(child.id)
         defer { cprocess_untether(tether) }
         log.commandStarted(child.id)
         await withCheckedContinuation { continuation in
             waiting = continuation
             // The command may have ended, and its SIGCHLD may have been taken, before the continuation was stored.
-            childChanged()
+            pollCommand()
         }
         guard case .ended(_, let status) = state else { preconditionFailure("the command has not ended") }
-        if status != .exited(0), ending == nil, requests.isEmpty { failedAfter = .now - start }
+        if status != .exited(0), termination == nil, interruptions.isEmpty { failedAfter = .now - startTime }
         return await finish(child, status: status)
     }
 
@@ -193,50 +202,68 @@ extension Job {
         }
     }
 
+    /// Takes the terminal back after the command has ended, and applies the policy for its descendants.
     private func finish(_ child: ChildProcess, status: ChildProcess.Status) async -> Outcome {
         // A service manager signals all processes at once, and the command may be quicker than this program.
         MainLoop.shared.takePendingSignals()
-        let terminalKey = terminalKey(that: status, child: child)
+        let key = terminalKey(thatKilled: child, status: status)
         terminal.takeBack(from: child.id)
-        let code =
-            switch status {
-            case .exited(let code): code
-            case .signalled(let number): ExitCode.signal(number)
-            case .unknown: ExitCode.system
-            case .stopped: preconditionFailure("a stopped command has not ended")
-            }
+        if let key, !mayHaveCaused(key) { TerminalKey.unhandled = key }
+
+        let code = Self.exitCode(for: status)
         if status == .unknown {
             log.warning("the command has ended, and its exit code is not known", event: "exitCodeUnknown")
         }
-        if let terminalKey, !mayHaveCaused(terminalKey) { TerminalKey.unhandled = terminalKey }
-        log.logCommandEnd(exitCode: code)
-        let end = ContinuousClock.now
-        func wasEnded(by number: Int32) -> Bool {
-            requests[number].map { code == ExitCode.signal(number) || end - $0 < Self.reactionTime } ?? false
-        }
-        var wasEndedByUser: Bool { terminalKey != nil || wasEnded(by: SIGINT) || wasEnded(by: SIGQUIT) }
-        // A shell starts its background processes with INT and QUIT ignored.
-        let endsRest =
-            settings.rest == .ended || settings.rest == .awaited && (wasEndedByUser || requests[SIGINT] != nil)
-        if endsRest, ending == nil, !wasEnded(by: SIGTERM) { terminateRest(of: child) }
-        if settings.rest == .ended { killTime = killTime ?? end + settings.grace }
-        if settings.rest != .left || ending != nil { await waitForRest(of: child) }
+        log.commandEnded(exitCode: code)
+
+        let end = CommandEnd(exitCode: code, time: .now, key: key)
+        if shouldTerminateDescendants(after: end) { terminateDescendants(of: child) }
+        if settings.descendantPolicy == .ended { killTime = killTime ?? end.time + settings.grace }
+        if settings.descendantPolicy != .left || termination != nil { await waitForDescendants(of: child) }
+
+        // Signals that came during the wait count for the outcome too.
         MainLoop.shared.takePendingSignals()
         state = .over
         return Outcome(
-            exitCode: code, ending: ending, interruption: requests.keys.max(),
-            wasEndedByUser: wasEndedByUser
-        )
+            exitCode: code, termination: termination, interruption: interruptions.keys.max(),
+            wasEndedByUser: wasCausedByUser(end))
+    }
+
+    private static func exitCode(for status: ChildProcess.Status) -> Int32 {
+        switch status {
+        case .exited(let code): code
+        case .signalled(let number): ExitCode.signal(number)
+        case .unknown: ExitCode.system
+        case .stopped: preconditionFailure("a stopped command has not ended")
+        }
+    }
+
+    private func shouldTerminateDescendants(after end: CommandEnd) -> Bool {
+        let areSignalledAlready = termination != nil || wasCaused(end, by: SIGTERM)
+        guard !areSignalledAlready else { return false }
+        // A shell starts its background processes with INT and QUIT ignored, so only a TERM ends them.
+        let isInterrupted = wasCausedByUser(end) || interruptions[SIGINT] != nil
+        return settings.descendantPolicy == .awaited ? isInterrupted : settings.descendantPolicy == .ended
+    }
+
+    private func wasCausedByUser(_ end: CommandEnd) -> Bool {
+        end.key != nil || wasCaused(end, by: SIGINT) || wasCaused(end, by: SIGQUIT)
+    }
+
+    /// Whether this signal came, and the command died of it or did not outlive it by the reaction time.
+    private func wasCaused(_ end: CommandEnd, by signal: Int32) -> Bool {
+        guard let signalTime = interruptions[signal] else { return false }
+        return end.exitCode == ExitCode.signal(signal) || end.time - signalTime < Self.reactionTime
     }
 
     /// Whether a signal of this program, and no key, may have killed the command. Some commands turn TERM into INT.
     private func mayHaveCaused(_ key: TerminalKey) -> Bool {
-        let wasSentByProcess = requests[key.number] != nil && !keySignals.contains(key.number)
-        return key.missedThisGroup && (wasSentByProcess || ending != nil || requests[SIGTERM] != nil)
+        let wasSentByProcess = interruptions[key.number] != nil && !keySignals.contains(key.number)
+        return key.missedThisGroup && (wasSentByProcess || termination != nil || interruptions[SIGTERM] != nil)
     }
 
-    private func terminalKey(that ended: ChildProcess.Status, child: ChildProcess) -> TerminalKey? {
-        guard case .signalled(let number) = ended, number == SIGINT || number == SIGQUIT else { return nil }
+    private func terminalKey(thatKilled child: ChildProcess, status: ChildProcess.Status) -> TerminalKey? {
+        guard case .signalled(let number) = status, number == SIGINT || number == SIGQUIT else { return nil }
         if terminal.belongs(to: child.id) { return TerminalKey(number: number, missedThisGroup: true) }
         return keySignals.contains(number) ? TerminalKey(number: number, missedThisGroup: false) : nil
     }
@@ -251,39 +278,37 @@ extension Job {
     /// - Parameter loss: The reason for the loss. It is printed at once if the command cannot be ended.
     func endBecauseLost(_ loss: String) {
         // If this program was paused, the work may have ended by itself meanwhile.
-        childChanged()
-        guard let child = leader, ending == nil,
-            runningChild != nil || settings.rest != .left && descendants.areThere(of: child)
-        else {
-            return
-        }
+        pollCommand()
+        guard let child = leader, termination == nil else { return }
+        let needsLock = runningChild != nil || (settings.descendantPolicy != .left && descendants.anyRemain(of: child))
+        guard needsLock else { return }
         let now = ContinuousClock.now
-        ending = Ending(start: now)
+        termination = Termination(start: now)
         killTime = killTime ?? now + settings.grace
-        guard runningChild != nil else { return terminateRest(of: child) }
-        signalForEnding(SIGTERM, child: child, loss: loss)
+        guard runningChild != nil else { return terminateDescendants(of: child) }
+        signalAfterLoss(SIGTERM, to: child, loss: loss)
         // A stopped process does not handle SIGTERM before it continues.
-        signalForEnding(SIGCONT, child: child, loss: loss)
+        signalAfterLoss(SIGCONT, to: child, loss: loss)
         MainThread.start {
             await MainThread.sleep(until: now + self.settings.grace)
-            if self.runningChild != nil { self.signalForEnding(SIGKILL, child: child, loss: loss) }
+            if self.runningChild != nil { self.signalAfterLoss(SIGKILL, to: child, loss: loss) }
         }
     }
 
     /// Asks the command to end for a hand-over, as a SIGTERM to this program does. It takes its time: the lock is renewed meanwhile.
     func stepDown() {
-        guard let child = leader, requests[SIGTERM] == nil, ending == nil else { return }
-        requests[SIGTERM] = .now
+        guard let child = leader, interruptions[SIGTERM] == nil, termination == nil else { return }
+        interruptions[SIGTERM] = .now
         log.warning("a hand-over was requested; the lock is released when the command has ended", event: "stepsDown")
-        for number in [SIGTERM, SIGCONT] { try? descendants.signal(number, of: child) }
+        terminateDescendants(of: child)
     }
 
-    private func signalForEnding(_ number: Int32, child: ChildProcess, loss: String) {
+    private func signalAfterLoss(_ number: Int32, to child: ChildProcess, loss: String) {
         do throws(ChildProcess.SignalFailure) {
             try descendants.signal(number, of: child)
         } catch .notPermitted {
-            guard ending?.notPermitted == .nobody else { return }
-            ending?.notPermitted = .command
+            guard termination?.notPermitted == .nobody else { return }
+            termination?.notPermitted = .command
             log.warning(
                 "\(loss); the command (process \(child.id)) runs on WITHOUT the lock: it runs as another user, and redlock "
                     + "may not signal it",
@@ -295,39 +320,40 @@ extension Job {
 // MARK: - The rest of the group
 
 extension Job {
-    private func terminateRest(of child: ChildProcess) {
+    private func terminateDescendants(of child: ChildProcess) {
         for number in [SIGTERM, SIGCONT] { try? descendants.signal(number, of: child) }
     }
 
     /// Waits until the group is empty, or until it has been killed after the loss of the lock. With `--forever` it always
     /// waits, because the next run must not start beside it.
-    private func waitForRest(of child: ChildProcess) async {
-        var nextCheck = ContinuousClock.now + Self.groupPatience
+    private func waitForDescendants(of child: ChildProcess) async {
+        var nextCheck = ContinuousClock.now + Self.descendantsNoticeDelay
         var isReported = false
-        while descendants.areThere(of: child) {
+        while descendants.anyRemain(of: child) {
             if let killTime, killTime <= .now {
-                killRest(of: child)
+                killDescendants(of: child)
                 // A process may have forked just before the signal, so that is repeated. One that hangs in the kernel never ends.
-                if settings.rest != .ended, killTime + Self.killPatience <= .now { return }
+                if settings.descendantPolicy != .ended, killTime + Self.killTimeout <= .now { return }
             }
             if nextCheck <= .now {
-                if !isReported { log.waitingForDescendants(descendants.members(), mayLeave: killTime == nil) }
-                nextCheck = .now + Self.groupPatience
+                if !isReported {
+                    log.waitingForDescendants(descendants.members(), suggestsReleaseAtExit: killTime == nil)
+                }
+                nextCheck = .now + Self.descendantsNoticeDelay
                 isReported = true
             }
             // Without the group, each check reads all of /proc.
-            await MainThread.sleep(
-                until: min(
-                    .now + Self.groupInterval * (child.hasGroup ? 1 : 10),
-                    max(killTime ?? nextCheck, .now + Self.groupInterval)))
+            let interval = Self.groupInterval * (child.hasGroup ? 1 : 10)
+            let nextDeadline = max(killTime ?? nextCheck, ContinuousClock.now + Self.groupInterval)
+            await MainThread.sleep(until: min(.now + interval, nextDeadline))
         }
     }
 
-    private func killRest(of child: ChildProcess) {
+    private func killDescendants(of child: ChildProcess) {
         do throws(ChildProcess.SignalFailure) {
             try descendants.signal(SIGKILL, of: child)
-        } catch .notPermitted where ending != nil && ending?.notPermitted != .restOfGroup {
-            ending?.notPermitted = .restOfGroup
+        } catch .notPermitted where termination != nil && termination?.notPermitted != .restOfGroup {
+            termination?.notPermitted = .restOfGroup
             log.warning(
                 "descendants of the command run on WITHOUT the lock: they run as another user, and redlock "
                     + "may not signal them",
@@ -342,10 +368,10 @@ extension Job {
     /// Handles a signal that this program received.
     ///
     /// - Returns: False if the signal ends the wait for the lock.
-    func take(_ signal: ReceivedSignal) -> Bool {
+    func handle(_ signal: ReceivedSignal) -> Bool {
         switch signal.number {
-        case SIGCHLD: childChanged()
-        case SIGTSTP: takeStop()
+        case SIGCHLD: pollCommand()
+        case SIGTSTP: handleStopRequest()
         default: return forward(signal)
         }
         return true
@@ -354,7 +380,7 @@ extension Job {
     private func forward(_ signal: ReceivedSignal) -> Bool {
         if signal.isKey {
             // The kernel delivers these signals before the SIGCHLD of a command that has just ended.
-            childChanged()
+            pollCommand()
             if runningChild == nil { TerminalKey.keep(signal) }
         }
         switch state {
@@ -363,20 +389,20 @@ extension Job {
             signalBeforeStart = signal
             return false
         case .over:
-            requests[signal.number] = .now
+            interruptions[signal.number] = .now
             return true
         case .running(let child), .ended(let child, _):
             // After the end of the command, no exit code shows whether another signal has killed a worker.
             let mayInterrupt =
-                runningChild == nil ? signal.number != SIGWINCH : Self.requestsToEnd.contains(signal.number)
-            if mayInterrupt { requests[signal.number] = .now }
-            if runningChild == nil, [SIGINT, SIGQUIT].contains(signal.number) { terminateRest(of: child) }
+                runningChild == nil ? signal.number != SIGWINCH : Self.terminationSignals.contains(signal.number)
+            if mayInterrupt { interruptions[signal.number] = .now }
+            if runningChild == nil, [SIGINT, SIGQUIT].contains(signal.number) { terminateDescendants(of: child) }
             if signal.isKey { keySignals.insert(signal.number) }
             do throws(ChildProcess.SignalFailure) {
                 // A terminal or a reload signals one group, and a service manager that ends a service signals all of its processes.
                 try signal.number == SIGTERM ? descendants.signal(SIGTERM, of: child) : child.signalGroup(signal.number)
                 // A stopped command handles the signal only after it continues.
-                if Self.requestsToEnd.contains(signal.number) { try child.signalGroup(SIGCONT) }
+                if Self.terminationSignals.contains(signal.number) { try child.signalGroup(SIGCONT) }
             } catch .notPermitted where signal.number != SIGWINCH {
                 log.warning(
                     "signal \(signal.number) was not passed on: the command (process \(child.id)) runs as another user, and "
@@ -388,7 +414,7 @@ extension Job {
     }
 
     /// Checks the command: it may have ended, or been stopped at the terminal.
-    private func childChanged() {
+    private func pollCommand() {
         guard let child = runningChild else {
             // The command is not running, so any child of this process is another one.
             return ChildProcess.reapOthers(than: nil)
@@ -406,12 +432,12 @@ extension Job {
     /// it. If job control stopped the command, this program stops with it, as the shell expects.
     private func handleStop(_ child: ChildProcess, by signal: Int32) {
         let wantsTerminal = signal == SIGTTIN || signal == SIGTTOU
-        if wantsTerminal, terminal.isOurs { return terminal.give(to: child.id) }
+        if wantsTerminal, terminal.isInForeground { return terminal.give(to: child.id) }
         let hasTerminal = terminal.belongs(to: child.id)
         // Some programs react to SIGTSTP by stopping themselves with SIGSTOP. Otherwise a user sent the SIGSTOP; then
         // the holder's work is not done, and the lock is kept.
         let isJobControl = wantsTerminal || signal == SIGTSTP || hasTerminal
-        guard terminal.isThere || isStopWanted, isJobControl else { return }
+        guard terminal.exists || isStopWanted, isJobControl else { return }
         isStopWanted = false
         guard stopGroup(of: child) else { return }
         terminal.takeBack(from: child.id)
@@ -428,7 +454,7 @@ extension Job {
     /// Whether the command or the rest of its group is still there.
     private func hasWork() -> Bool {
         ChildProcess.reapOthers(than: runningChild)
-        return leader.map(descendants.areThere) ?? false
+        return leader.map(descendants.anyRemain) ?? false
     }
 
     /// Whether less than the grace period is left of the lock, so that the group could not handle a SIGTERM under it.
@@ -437,18 +463,18 @@ extension Job {
     /// Kills a group that stops or is stopped, instead of ending it in order.
     private func killGroup() {
         guard hasWork() else { return }
-        ending = ending ?? Ending(start: .now)
+        termination = termination ?? Termination(start: .now)
         killTime = .now
         if let leader { try? descendants.signal(SIGKILL, of: leader) }
     }
 
-    /// Stops the whole group, because no process may work while the lock is not extended. False if that is not
+    /// Stops the whole group, because no process may work while the lock is not renewed. False if that is not
     /// permitted, or if the group has ended, or was killed because there was no time for it.
     private func stopGroup(of child: ChildProcess) -> Bool {
         do throws(ChildProcess.SignalFailure) {
             // A member may have to stop processes of another group first, as an inner `redlock run` does.
             try descendants.signal(SIGTSTP, of: child)
-            // Nothing else runs on this thread meanwhile, so the wait ends when the lock is about to.
+            // Nothing else runs on this thread meanwhile, so the wait ends before the lock expires.
             let deadline = ContinuousClock.now + Self.stopTime
             while .now < deadline, !isOutOfTime,
                 descendants.members().contains(where: { !$0.isStopped && !$0.hasEnded })
@@ -466,7 +492,7 @@ extension Job {
 
     /// Handles Ctrl-Z, or a SIGTSTP from elsewhere: the command decides whether to stop. If it stops, this program
     /// stops too.
-    private func takeStop() {
+    private func handleStopRequest() {
         guard let child = runningChild else {
             if let leader, !stopGroup(of: leader) { return }
             _ = ProcessStart.stop(withGroup: false)

@@ -8,7 +8,7 @@ final class Jobs {
     private let log: EventLog
     private(set) var current: Job
     /// Whether a signal asked this program to end. The command is not started again then.
-    private(set) var isToEnd = false
+    private(set) var shouldExit = false
     private let terminal = ControllingTerminal()
     /// The processes that pass the hang-up of the terminal on.
     private let shells = [getppid(), getsid(0)]
@@ -19,19 +19,18 @@ final class Jobs {
         current = Job(settings, terminal: terminal, log: log)
     }
 
-    /// Prepares the next run.
-    func renew() { current = Job(settings, terminal: terminal, log: log) }
+    func prepareNextRun() { current = Job(settings, terminal: terminal, log: log) }
 
     /// Handles a signal that this program received.
     ///
     /// - Returns: False if the signal ends the wait for the lock.
-    func take(_ signal: ReceivedSignal) -> Bool {
+    func handle(_ signal: ReceivedSignal) -> Bool {
         let endsProgram = endsProgram(signal)
-        isToEnd = isToEnd || endsProgram
+        shouldExit = shouldExit || endsProgram
         // A service that stands by is asked to reload, or to reopen its log.
         let isForCommand = [SIGHUP, SIGUSR1, SIGUSR2, SIGALRM].contains(signal.number) && !endsProgram
-        if settings.rest == .ended, isForCommand, !current.hasStarted { return true }
-        return current.take(signal)
+        if settings.descendantPolicy == .ended, isForCommand, !current.hasStarted { return true }
+        return current.handle(signal)
     }
 
     /// While the command runs, it decides what INT and QUIT mean, unless a user pressed Ctrl-C.
@@ -53,8 +52,8 @@ extension RunCommand {
     private static let pause = Duration.seconds(1)
     /// The pause doubles with each failure in a row, up to this time. A run that lasts this long counts as no failure.
     private static let longestPause = Duration.seconds(60)
-    /// How often the pause looks for a signal.
-    private static let look = Duration.milliseconds(50)
+    /// How often the pause checks for a signal.
+    private static let signalCheckInterval = Duration.milliseconds(50)
 
     /// Runs the command under the lock, again and again, until a signal or a refused password ends it. Until it has run once, a
     /// command that cannot be started ends this program too, because that is usually a mistake in the arguments.
@@ -67,7 +66,7 @@ extension RunCommand {
             hasRun = hasRun || jobs.current.hasStarted
             switch outcome {
             case .skipped: return outcome
-            case _ where jobs.isToEnd || Task.isCancelled: return outcome
+            case _ where jobs.shouldExit || Task.isCancelled: return outcome
             case .done(let end) where end.wasEndedByUser, .lost(_, let end) where end.wasEndedByUser: return outcome
             case .notStarted(let error as RedlockError) where error.code == .accessDenied: return outcome
             case .notStarted(let error):
@@ -79,17 +78,17 @@ extension RunCommand {
                     event: "startsAgain")
             case .lost(let error, _):
                 log.warning(
-                    "\(EventLog.words(error.description)); the command starts again when the lock is held again",
+                    "\(EventLog.withOptionNames(error.description)); the command starts again when the lock is held again",
                     event: "startsAgain")
             }
             failures = jobs.current.hasFailed(within: longestPause) ? failures + 1 : 0
-            jobs.renew()
+            jobs.prepareNextRun()
             let pause = min(pause * (1 << min(max(failures - 1, 0), 16)), longestPause)
             let end = ContinuousClock.now + pause + pause / 2 * Double.random(in: 0...1)
             while ContinuousClock.now < end {
                 // A signal in the pause ends this program, as it does while it waits for the lock.
                 if Task.isCancelled { return .notStarted(CancellationError()) }
-                await MainThread.sleep(until: min(end, ContinuousClock.now + look))
+                await MainThread.sleep(until: min(end, ContinuousClock.now + signalCheckInterval))
             }
         }
     }

@@ -17,13 +17,16 @@ extension [LockStatus] {
                 status.remaining.map(LockStatus.seconds) ?? "-",
                 "\(status.keys)/\(status.nodes.count)", status.fencingToken.map(String.init) ?? "-",
                 String(status.waiting),
-            ] + (status.holders.isEmpty ? status.owner.map { [$0] } ?? [] : status.holders).cells
+            ] + status.shownOwners.cells
         }
-        return LockStatus.table(header, rows: rows)
+        return Columns.table(header: header, rows: rows)
     }
 }
 
 extension LockStatus {
+    /// The holders, or the owner of the keys if nobody holds the lock.
+    var shownOwners: [Owner] { holders.isEmpty ? owner.map { [$0] } ?? [] : holders }
+
     fileprivate var page: String {
         // Only etcd has revisions.
         let hasRevisions = nodes.contains { $0.revision != nil }
@@ -41,14 +44,9 @@ extension LockStatus {
         let style: Console.Style = state == .held || state == .free ? .good : state == .unclear ? .bad : .warning
         let header = ["node", "left", "fencing", "waiting"] + (hasRevisions ? ["revision"] : []) + ["owner", "holder"]
         let queue = waiters.enumerated().map { [String($0 + 1), $1.description] }
-        return Self.table(header, rows: rows) + "\n\n"
-            + (queue.isEmpty ? "" : Self.table(["position", "waiter"], rows: queue) + "\n\n")
+        return Columns.table(header: header, rows: rows) + "\n\n"
+            + (queue.isEmpty ? "" : Columns.table(header: ["position", "waiter"], rows: queue) + "\n\n")
             + Console.styled("\(self).", style: style)
-    }
-
-    fileprivate static func table(_ header: [String], rows: [[String]]) -> String {
-        let lines = Columns.aligned([header] + rows, left: header.count)
-        return ([Console.styled(lines[0], style: .strong)] + lines.dropFirst()).joined(separator: "\n")
     }
 
     /// One line. Later versions may add members and states; `version` changes if the meaning of a member changes.

@@ -90,17 +90,17 @@ final class MainLoop: SerialExecutor, TaskExecutor {
         state.withLock { $0.handler = handler }
     }
 
-    /// Handles the signals that have come and wait. Call it before a decision that depends on whether there was one.
+    /// Handles the pending signals. Call it before a decision that depends on whether there was one.
     @MainThread
     func takePendingSignals() {
-        guard let handler = state.withLock({ $0.handler }) else { return heedPendingSignal() }
+        guard let handler = state.withLock({ $0.handler }) else { return dispatchPendingSignal() }
         deliver(to: handler)
         while let signal = nextSignal(of: RedlockCommand.start.ending, until: .now) { handler(signal) }
     }
 
-    /// Lets a signal that waits end the program. For code that blocks before there is a handler.
-    func heedPendingSignal() {
-        if let signal = nextSignal(of: RedlockCommand.start.ending, until: .now) { take(signal) }
+    /// Gives a pending signal its default effect, while there is no handler.
+    private func dispatchPendingSignal() {
+        if let signal = nextSignal(of: RedlockCommand.start.ending, until: .now) { dispatch(signal) }
     }
 
     /// Serves the loop for the life of the process. Call it on the main thread.
@@ -115,7 +115,7 @@ final class MainLoop: SerialExecutor, TaskExecutor {
             let next = wakeSleepers()
             // What the sleepers do next is a job.
             if state.withLock({ !$0.jobs.isEmpty }) { continue }
-            if let signal = nextSignal(of: signals, until: next) { take(signal) }
+            if let signal = nextSignal(of: signals, until: next) { dispatch(signal) }
         }
     }
 
@@ -167,7 +167,7 @@ final class MainLoop: SerialExecutor, TaskExecutor {
         if let signal = state.withLock({ $0.signal.take() }) { handler(signal) }
     }
 
-    private func take(_ signal: ReceivedSignal) {
+    private func dispatch(_ signal: ReceivedSignal) {
         if let handler = state.withLock({ $0.handler }) {
             state.withLock { $0.signal = signal }
             MainThread.start { self.deliver(to: handler) }

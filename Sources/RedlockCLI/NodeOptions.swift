@@ -1,11 +1,11 @@
 import Redlock
-package import RedlockCommandSupport
+import RedlockCommandSupport
 import RedlockIO
 import RedlockPlatform
 import RedlockRedis
 
 /// The nodes of a subcommand, from options or from the environment.
-package enum NodeOptions {
+enum NodeOptions {
     static let variable = "REDLOCK_NODES"
 
     /// The settings that say where the locks are.
@@ -59,10 +59,18 @@ package enum NodeOptions {
         return nodes
     }
 
+    static func addresses(_ arguments: Arguments) throws -> [NodeAddress] {
+        do {
+            return try NodeAddress.set(of: try urls(arguments), tls: try tls(arguments).settings)
+        } catch let error as NodeAddress.ParseError {
+            throw UsageError("\(error)")
+        }
+    }
+
     /// The nodes from the option `--node`, or else from its variable.
-    package static func given(_ arguments: Arguments) throws(UsageError) -> [String] {
+    private static func given(_ arguments: Arguments) throws(UsageError) -> [String] {
         let given = arguments.values("node")
-        if arguments.source(of: "node") == variable { return try split(given[0], named: variable) }
+        if arguments.source(of: "node") == variable { return try split(given[0]) }
         // The error does not repeat the list, because it may contain passwords.
         guard !given.contains(where: isList) else {
             throw UsageError("--node takes one URL: repeat it for each node, or set REDLOCK_NODES to the whole list")
@@ -83,18 +91,7 @@ package enum NodeOptions {
         return parts.dropFirst().contains { $0.contains("://") } || !mayHaveComma && host.contains(",")
     }
 
-    /// The nodes from REDLOCK_NODES; none if it is not set.
-    package static var ofEnvironment: [String] {
-        get throws(UsageError) {
-            guard let value = unsafe getenv(variable) else { return [] }
-            guard let list = unsafe String(validatingCString: value) else {
-                throw UsageError("\(variable) is not UTF-8 text")
-            }
-            return try split(list, named: variable)
-        }
-    }
-
-    private static func split(_ list: String, named name: String) throws(UsageError) -> [String] {
-        do { return try Redlock.nodes(inList: list, named: name) } catch { throw UsageError(error.message) }
+    private static func split(_ list: String) throws(UsageError) -> [String] {
+        do { return try Redlock.nodes(inList: list, named: variable) } catch { throw UsageError(error.message) }
     }
 }

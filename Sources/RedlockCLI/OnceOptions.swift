@@ -10,8 +10,8 @@ struct OnceOptions: Sendable {
     /// How long the nodes remember the run.
     let memory: Duration
     private(set) var policy = JobPolicy()
-    /// Whether to exit with 0 if the run is another machine's.
-    let isContentWithOthers: Bool
+    /// Whether to exit with 0 if the run is done, skipped, or running elsewhere.
+    let succeedsIfSkipped: Bool
 
     /// The options that name a run.
     static let names = ["once", "every", "schedule"]
@@ -32,7 +32,7 @@ struct OnceOptions: Sendable {
 
     /// Nil if the arguments have no run.
     init?(_ arguments: Arguments) throws(UsageError) {
-        try Self.checkTogether(arguments)
+        try Self.checkCombinations(arguments)
         guard let name = Self.names.first(where: arguments.has), let text = arguments.value(name) else { return nil }
         let schedule: Schedule? =
             switch name {
@@ -47,7 +47,7 @@ struct OnceOptions: Sendable {
             throw UsageError("--\(name): \(error.message)")
         }
         memory = try arguments.time("once-for", JobPolicy.timeLimits) ?? .seconds(86_400)
-        isContentWithOthers = arguments.has("once-ok")
+        succeedsIfSkipped = arguments.has("once-ok")
         policy.attempts = try arguments.number("attempts", JobPolicy.attemptLimits, otherwise: policy.attempts)
         policy.retryDelay = try arguments.time("retry-delay", JobPolicy.delayLimits) ?? policy.retryDelay
         policy.startingDeadline = try arguments.time("starting-deadline", JobPolicy.timeLimits)
@@ -64,7 +64,7 @@ struct OnceOptions: Sendable {
             + "\(zone.name.excerpt()). If the scheduler has another zone, name that with --time-zone"
     }
 
-    private static func checkTogether(_ arguments: Arguments) throws(UsageError) {
+    private static func checkCombinations(_ arguments: Arguments) throws(UsageError) {
         let given = names.filter(arguments.has)
         guard given.count <= 1 else {
             throw UsageError("give either --\(given[0]) or --\(given[1]): both name the run")

@@ -65,16 +65,16 @@ struct ProcessStart: Sendable {
     ///   continue.
     static func stop(withGroup: Bool, by number: Int32 = SIGTSTP) -> Bool {
         var stop = set(of: [number])
-        var goOn = set(of: [SIGCONT])
+        var resume = set(of: [SIGCONT])
         var before = sigset_t()
         // SIGCONT is blocked, so that it stays pending and shows afterwards that it came.
-        unsafe pthread_sigmask(SIG_BLOCK, &goOn, &before)
+        unsafe pthread_sigmask(SIG_BLOCK, &resume, &before)
         defer { unsafe pthread_sigmask(SIG_SETMASK, &before, nil) }
         if withGroup { kill(0, number) } else { raise(number) }
         unsafe pthread_sigmask(SIG_UNBLOCK, &stop, nil)
         var now = cprocess_timespec(0)
         var info = unsafe siginfo_t()
-        return unsafe cprocess_take_signal(&goOn, &info, &now) == SIGCONT
+        return unsafe cprocess_take_signal(&resume, &info, &now) == SIGCONT
     }
 
     private static func set(of numbers: [Int32]) -> sigset_t {

@@ -5,7 +5,7 @@ import RedlockCore
 import RedlockIO
 import RedlockRedis
 
-/// The client of subcommands that look at locks and acquire none.
+/// The client of subcommands that inspect locks and acquire none.
 struct ReadOnlyClient {
     static let options: [Option] =
         [Option("timeout", value: .text("TIME"), help: "how long to wait for a node (1s)")] + NodeOptions.options
@@ -27,7 +27,7 @@ struct ReadOnlyClient {
         configuration.tls = try NodeOptions.tls(arguments)
         // A key that it copies must not name it as the holder.
         configuration.holder = .anonymous
-        // Nothing is decided by what a server is, or by its clock. So it is not asked again.
+        // This client is granted no lease, so it needs neither clock checks nor a quarantine.
         configuration.watchesClocks = false
         configuration.quarantine = .off
         let urls = try NodeOptions.urls(arguments)
@@ -35,7 +35,7 @@ struct ReadOnlyClient {
         nodes = try NodeLists(urls, tls: configuration.tls.settings)
     }
 
-    /// Returns what the body does with a client, which is shut down after it. An invalid name is an error of the command line.
+    /// Runs the body with a client, and then shuts the client down. An invalid name is a usage error.
     static func using(_ arguments: Arguments, _ body: (ReadOnlyClient) async throws -> Int32) async throws -> Int32 {
         do {
             let readOnlyClient = try ReadOnlyClient(arguments)

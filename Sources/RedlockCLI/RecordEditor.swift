@@ -10,22 +10,11 @@ final class RecordEditor {
         let description: String
     }
 
-    static let options = NodeOptions.options
-
     /// How long a node may take for each step.
     private static let timeout = Nanoseconds.seconds(10)
 
     let facts: NodeFacts
     private let link: BlockingLink
-
-    static func addresses(_ arguments: Arguments) throws -> [NodeAddress] {
-        do {
-            return try NodeAddress.set(
-                of: try NodeOptions.urls(arguments), tls: try NodeOptions.tls(arguments).settings)
-        } catch let error as NodeAddress.ParseError {
-            throw UsageError("\(error)")
-        }
-    }
 
     /// Connects, and reads the record.
     init(_ address: NodeAddress, keys: KeySpace, for purpose: RedisLinks.Purpose) throws {
@@ -33,7 +22,7 @@ final class RecordEditor {
             StoreLinks.make(to: [address], loop: $0, identity: .anonymous, keys: keys, for: purpose)
         }
         do {
-            guard case .connected(let handshake) = try Self.next(of: link) else {
+            guard case .connected(let handshake) = try Self.nextEvent(of: link) else {
                 throw Failure(description: "it sent an unexpected reply")
             }
             switch handshake.primary {
@@ -66,7 +55,7 @@ final class RecordEditor {
     func declareEmpty() throws {
         let record = NodeRecord(incarnation: facts.incarnation, id: .random(in: 0 ... .max), cause: .declaredEmpty)
         link.send([Command(record: record.description, insteadOf: facts.record)])
-        switch try Self.next(of: link) {
+        switch try Self.nextEvent(of: link) {
         case .answers([.granted]): return
         case .answers(let answers):
             if case .failed(let error) = answers.first { throw Failure(description: error.text) }
@@ -75,7 +64,7 @@ final class RecordEditor {
         throw Failure(description: "a client has just changed its record; try again")
     }
 
-    private static func next(of link: BlockingLink) throws -> LinkEvent {
+    private static func nextEvent(of link: BlockingLink) throws -> LinkEvent {
         let deadline = BootClock.nanoseconds + timeout.count
         while let event = link.next(until: deadline) {
             if case .closed(let reason, _) = event { throw Failure(description: reason) }

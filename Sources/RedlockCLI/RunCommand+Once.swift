@@ -21,7 +21,7 @@ extension RunCommand {
             policy: once.policy, configuration: redlock.configuration)
         if let warning = once.lateStartWarning { log.warning(warning, event: "lateStart") }
         let deadline = redlock.deadline(after: max(options.wait, shortestWait))
-        let skipped = Outcome.skipped(exitCode: once.isContentWithOthers ? 0 : ExitCode.alreadyDone)
+        let skipped = Outcome.skipped(exitCode: once.succeedsIfSkipped ? 0 : ExitCode.alreadyDone)
         do {
             switch try await redlock.beginRun(&request, kind: .exclusive, until: deadline) {
             case .begun(let attempt, let holder):
@@ -33,7 +33,7 @@ extension RunCommand {
                     "run \(request.run) is skipped: --starting-deadline has passed", event: "tooLate"
                 )
             }
-        } catch let error as RedlockError where error.code == .heldByAnother && once.isContentWithOthers {
+        } catch let error as RedlockError where error.code == .heldByAnother && once.succeedsIfSkipped {
             let status = try await redlock.jobStatus(of: options.resource)
             let isDone = status?.lastSuccess?.run == request.run.name
             guard isDone || status?.running?.run == request.run.name else { throw error }
@@ -57,10 +57,11 @@ extension RunCommand {
             throw error
         } catch {
             try await holder.finish(.interrupted)
-            guard error is Job.LockIsOver else { throw error }
+            guard error is Job.LeaseExpired else { throw error }
             throw RedlockError(.expired, "the lease ended before the command could start", resource: options.resource)
         }
-        let loss = await holder.lease.lossOrLapse() ?? end.ending.map { _ in lossWhileStopped(of: options.resource) }
+        let loss =
+            await holder.lease.lossOrLapse() ?? end.termination.map { _ in lossWhileStopped(of: options.resource) }
         let outcome = RunAttempt.Outcome(end, loss: loss)
         let watch =
             outcome == .succeeded ? watchRelease(job, upTo: options.ttl, exitCode: ExitCode.lost, log: log) : nil
@@ -72,8 +73,8 @@ extension RunCommand {
 
 extension RunAttempt.Outcome {
     fileprivate init(_ end: Job.Outcome, loss: RedlockError?) {
-        if end.ending != nil, let loss {
-            self = .failed(reason: EventLog.words(loss.message), exitCode: ExitCode.lost)
+        if end.termination != nil, let loss {
+            self = .failed(reason: EventLog.withOptionNames(loss.message), exitCode: ExitCode.lost)
         } else if end.interruption != nil {
             self = .interrupted
         } else {

@@ -24,7 +24,8 @@ enum RunCommand {
         do {
             redlock = try log.client(of: options.nodes, configuration: options.configuration)
         } catch let error as RedlockError {
-            log.failure(EventLog.words(error.message), code: error.code.rawValue, hint: log.hint(for: error.code))
+            log.failure(
+                EventLog.withOptionNames(error.message), code: error.code.rawValue, hint: log.hint(for: error.code))
             return error.code == .invalidArgument ? ExitCode.usage : ExitCode.system
         } catch {
             log.failure("\(error)", code: RedlockError.Code.system.rawValue)
@@ -41,7 +42,7 @@ enum RunCommand {
                 : await run(jobs.current, options: options, redlock: redlock, log: log)
         }
         MainLoop.shared.handleSignals { signal in
-            if !jobs.take(signal) { running.cancel() }
+            if !jobs.handle(signal) { running.cancel() }
         }
         let outcome: Outcome
         do { outcome = try await running.value } catch { outcome = .notStarted(error) }
@@ -59,7 +60,7 @@ enum RunCommand {
         case skipped(exitCode: Int32)
     }
 
-    /// Acquires the lock and runs the command. If the lock is over right before the start, it is acquired again,
+    /// Acquires the lock and runs the command. If the lease expires right before the start, it is acquired again,
     /// until the same deadline.
     @MainThread
     static func run(
@@ -86,7 +87,7 @@ enum RunCommand {
         }
     }
 
-    /// Runs the command under the lease; nil if the lease was over before the start.
+    /// Runs the command under the lease; nil if the lease expired before the start.
     @MainThread
     private static func run(
         _ job: Job, under lease: Lease, options: RunOptions, redlock: Redlock, log: EventLog
@@ -94,7 +95,7 @@ enum RunCommand {
         do {
             let outcome = try await execute(job, under: lease, options: options, redlock: redlock)
             return await finish(lease, after: job, outcome: outcome, options: options, log: log)
-        } catch is Job.LockIsOver {
+        } catch is Job.LeaseExpired {
             return nil
         } catch {
             await lease.release()
@@ -111,7 +112,7 @@ enum RunCommand {
         _ job: Job, under lease: Lease, adding variables: [String] = [], options: RunOptions, redlock: Redlock
     ) async throws -> Job.Outcome {
         let watch = MainThread.start {
-            if let loss = await lease.waitForLoss() { job.endBecauseLost(EventLog.words(loss.description)) }
+            if let loss = await lease.waitForLoss() { job.endBecauseLost(EventLog.withOptionNames(loss.description)) }
         }
         let handOver = MainThread.start { for await _ in lease.requestsToStepDown() { job.stepDown() } }
         defer { for task in [watch, handOver] { task.cancel() } }
@@ -134,7 +135,7 @@ enum RunCommand {
     ) async -> Outcome {
         // Only the release depends on this, so it need not come at the start of the command.
         lease.beginWork(options.kind)
-        let code = outcome.ending != nil ? ExitCode.lost : outcome.exitCode
+        let code = outcome.termination != nil ? ExitCode.lost : outcome.exitCode
         let watch = options.minimumHold != nil ? watchRelease(job, upTo: options.ttl, exitCode: code, log: log) : nil
         defer { watch?.cancel() }
         do {
@@ -147,7 +148,7 @@ enum RunCommand {
                 "too few nodes confirmed the hold for --at-least: another process may get it earlier",
                 event: RedlockError.Code.notRemembered.rawValue)
         }
-        guard outcome.ending != nil else { return .done(outcome) }
+        guard outcome.termination != nil else { return .done(outcome) }
         return .lost(lossWhileStopped(of: lease.resource), outcome)
     }
 
@@ -156,17 +157,17 @@ enum RunCommand {
         RedlockError(.lost, "the lease expired, or nearly did, while the command was suspended", resource: resource)
     }
 
-    /// Prints a line if the nodes take long to keep what the release leaves, and ends the program if it is asked to end.
+    /// Prints a line if the nodes take long to store a minimum hold or a run's result, and ends the program if it is asked to end.
     @MainThread
     static func watchRelease(_ job: Job, upTo limit: Duration, exitCode: Int32, log: EventLog) -> Task<
         Void, any Error
     > {
         MainThread.start {
-            for look in 0... {
-                await MainThread.sleep(until: .now + EventLog.patience)
+            for round in 0... {
+                await MainThread.sleep(until: .now + EventLog.noticeDelay)
                 try Task.checkCancellation()
                 if job.isAskedToEnd { break }
-                guard look == 0 else { continue }
+                guard round == 0 else { continue }
                 log.warning(
                     "the command has ended; waiting up to \(limit.argument) for the nodes to record that",
                     event: "waiting")
@@ -201,7 +202,7 @@ extension RunCommand {
         case .skipped(let exitCode): return exitCode
         case .lost(let error, let outcome):
             log.failure(
-                EventLog.words(error.description), code: error.code.rawValue,
+                EventLog.withOptionNames(error.description), code: error.code.rawValue,
                 hint: error.code == .lost ? hint(for: outcome) : "")
             return ExitCode.lost
         case .notStarted(let error as Job.StartError):
@@ -215,7 +216,8 @@ extension RunCommand {
             }
             let hint = error.code == .heldByAnother ? parent.map(\.hint) : nil
             log.failure(
-                EventLog.words(error.description), code: error.code.rawValue, hint: hint ?? log.hint(for: error.code))
+                EventLog.withOptionNames(error.description), code: error.code.rawValue,
+                hint: hint ?? log.hint(for: error.code))
             switch error.code {
             case .heldByAnother: return options.conflictExitCode
             case .unavailable, .expired, .accessDenied: return ExitCode.unavailable
@@ -227,16 +229,16 @@ extension RunCommand {
     }
 
     private static func hint(for outcome: Job.Outcome) -> String {
-        guard !outcome.stoppedInTime || outcome.ending?.notPermitted == .restOfGroup else {
+        guard !outcome.stoppedInTime || outcome.termination?.notPermitted == .restOfGroup else {
             return "the command ended before the lock expired; its work may be unfinished"
         }
         let after = "it may have run beside another holder"
-        guard let ending = outcome.ending else { return "the command had ended by itself; \(after)" }
-        switch ending.notPermitted {
+        guard let termination = outcome.termination else { return "the command had ended by itself; \(after)" }
+        switch termination.notPermitted {
         case .nobody:
             return "the command was ended; \(after)"
         case .command:
-            let tenths = Int(((ContinuousClock.now - ending.start) / .milliseconds(100)).rounded())
+            let tenths = Int(((ContinuousClock.now - termination.start) / .milliseconds(100)).rounded())
             return
                 "the command could not be ended; it ended by itself \(tenths / 10).\(tenths % 10) s after that, with exit code "
                 + "\(outcome.exitCode); \(after)"

@@ -81,7 +81,7 @@ struct RunOptions: Sendable {
         isForever = arguments.has("forever")
         minimumHold = try arguments.time("at-least", Self.holdLimits)
         sharing = try Self.sharing(arguments)
-        try Self.checkTogether(arguments)
+        try Self.checkCombinations(arguments)
         wait = try isForever ? ClientOptions.forever : ClientOptions.wait(arguments, ttl: ttl)
         conflictExitCode = Int32(
             try arguments.number("conflict-exit-code", 0...255, otherwise: Int(ExitCode.heldByAnother)))
@@ -91,8 +91,8 @@ struct RunOptions: Sendable {
         let grace = try arguments.time("grace") ?? margin
         configuration.fencing = arguments.has("fencing")
         format = arguments.has("json") ? .json : arguments.has("verbose") ? .text : .quiet
-        let command: [[UInt8]]
-        (resource, command) = try Self.resourceAndCommand(arguments.operands)
+        let (resource, command) = try Self.resourceAndCommand(arguments.operands)
+        self.resource = resource
         for other in ["shared", "permits", "at-least"] + OnceOptions.names
         where resource.all.count > 1 && arguments.has(other) {
             throw UsageError("--\(other) cannot be combined with several resources; name one")
@@ -100,7 +100,7 @@ struct RunOptions: Sendable {
         once = try OnceOptions(arguments)
         job = Job.Settings(
             command: command, grace: grace, mayOutlastLock: grace > margin,
-            rest: isForever ? .ended : arguments.has("release-at-exit") ? .left : .awaited)
+            descendantPolicy: isForever ? .ended : arguments.has("release-at-exit") ? .left : .awaited)
         nodes = try NodeOptions.urls(arguments)
     }
 
@@ -112,7 +112,7 @@ struct RunOptions: Sendable {
     }
 
     /// Checks for options that exclude each other.
-    private static func checkTogether(_ arguments: Arguments) throws(UsageError) {
+    private static func checkCombinations(_ arguments: Arguments) throws(UsageError) {
         let isOnce = OnceOptions.names.contains(where: arguments.has)
         if isOnce, arguments.has("at-least") {
             throw UsageError(

@@ -35,7 +35,7 @@ enum StatusCommand {
     private static let intervalLimits: ClosedRange<Duration> = .milliseconds(100) ... .seconds(3_600)
     /// The time for a search of all nodes, in multiples of `--timeout`.
     private static let timeoutsPerSearch = 10
-    /// The most keys that `redlock list` looks at.
+    /// The most keys that `redlock list` reads.
     private static let keysPerList = 100_000
 
     @MainThread
@@ -52,21 +52,21 @@ enum StatusCommand {
             throw UsageError("--max-age needs the names of jobs, and cannot be combined with --prefix or --watch")
         }
         return try await ReadOnlyClient.using(arguments) { readOnlyClient in
-            func look() async throws -> View {
+            func readView() async throws -> View {
                 guard let prefix else { return try await view(of: named, by: readOnlyClient.redlock) }
-                return try await search(prefix, readOnlyClient: readOnlyClient)
+                return try await search(prefix, using: readOnlyClient)
             }
             guard arguments.has("watch") else {
-                let view = try await look()
+                let view = try await readView()
                 let code = print(view, asJSON: asJSON)
                 return maximumAge.map { checkSuccesses(in: view, within: $0) } ?? code
             }
-            try await watch(readOnlyClient.redlock, every: interval ?? .seconds(1), asJSON: asJSON, look)
+            try await watch(readOnlyClient.redlock, every: interval ?? .seconds(1), asJSON: asJSON, readView)
             return 0
         }
     }
 
-    /// The result of one probe.
+    /// The state of the locks at one time.
     private struct View {
         var statuses: [LockStatus]
         /// For the names whose record was read. The value is nil for a name that never ran as a job.
@@ -83,7 +83,7 @@ enum StatusCommand {
             return (statuses.compactMap(runs) + [statuses.text]).joined(separator: "\n\n")
         }
 
-        /// That a name never ran is worth a line only if its lock says nothing either.
+        /// The lines about a job's runs. "Never ran" is shown only for a single resource that is free.
         private func runs(of status: LockStatus) -> String? {
             guard let job = jobs[status.resource], job != nil || status.state == .free && statuses.count == 1 else {
                 return nil
@@ -98,7 +98,7 @@ enum StatusCommand {
         }
     }
 
-    private static func search(_ prefix: [UInt8], readOnlyClient: ReadOnlyClient) async throws -> View {
+    private static func search(_ prefix: [UInt8], using readOnlyClient: ReadOnlyClient) async throws -> View {
         let limit = Redlock.resourcesPerStatus
         let found = try await readOnlyClient.search(
             prefix, limit: limit, within: readOnlyClient.redlock.configuration.nodeTimeout * timeoutsPerSearch)
@@ -178,7 +178,7 @@ enum StatusCommand {
         return view.isCertain ? view.statuses.map(\.exitCode).max() ?? ExitCode.free : ExitCode.unavailable
     }
 
-    /// Repeats the probe until a signal ends the program or nobody can read the output. It holds no lock, so it can wait for its
+    /// Repeats the report until a signal ends the program or nobody can read the output. It holds no lock, so it can wait for its
     /// reader.
     @MainThread
     private static func watch(
@@ -196,8 +196,8 @@ enum StatusCommand {
                 let present = Set(view.statuses.map(\.resource))
                 let gone = try await redlock.statuses(
                     of: last.statuses.map(\.resource).filter { !present.contains($0) })
-                let known = Set(last.statuses.map(\.change))
-                for status in view.statuses + gone where asJSON || !known.contains(status.change) {
+                let known = Set(last.statuses.map(\.fingerprint))
+                for status in view.statuses + gone where asJSON || !known.contains(status.fingerprint) {
                     Console.say(asJSON ? view.json(status) : "\(Timestamp.now) \(status)")
                 }
                 for line in view.remarks where !last.remarks.contains(line) {
@@ -226,8 +226,8 @@ extension LockStatus {
     }
 
     /// What `--watch` compares: everything but the time.
-    fileprivate var change: String {
-        let owners = (holders.isEmpty ? owner.map { [$0] } ?? [] : holders).map(\.id).sorted()
+    fileprivate var fingerprint: String {
+        let owners = shownOwners.map(\.id).sorted()
         return
             "\(resource) \(state.rawValue) \(kind.rawValue) \(owners) \(keys) \(answers) \(waiting) \(hasWaitingWriter) \(waiters)"
     }

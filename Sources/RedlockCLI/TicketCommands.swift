@@ -43,7 +43,7 @@ enum TicketCommands {
     private static let defaultTTL = Duration.seconds(3_600)
     private static let ticketNote = "TICKET is what `redlock acquire` printed, or - to read it from standard input."
 
-    /// Options of `redlock run`, with these besides those that all clients have.
+    /// The named options of `redlock run`, and the options that all clients have.
     static func options(_ others: [String]) -> [Option] {
         RunOptions.options.filter { others.contains($0.name) }.under("") + [ClientOptions.holder]
             + ClientOptions.options
@@ -94,7 +94,7 @@ enum TicketCommands {
         guard let word = arguments.operands.first, arguments.operands.count == 1 else {
             throw UsageError("give one ticket, as `redlock acquire` printed it, or - for standard input")
         }
-        let text = word == [0x2d] ? await line() : String(decoding: word, as: UTF8.self)
+        let text = word == [UInt8(ascii: "-")] ? await StandardLine.read() : String(decoding: word, as: UTF8.self)
         // The message does not repeat it: whoever has a ticket can end the lock.
         guard let ticket = LeaseTicket(text) else {
             throw UsageError("invalid ticket; give the line that `redlock acquire` printed")
@@ -116,9 +116,6 @@ enum TicketCommands {
         }
     }
 
-    /// A line of standard input, read on a thread of its own, so that signals end the program meanwhile.
-    private static func line() async -> String { await Task.detached { StandardLine.read() }.value }
-
     /// - Parameter conflict: The exit code if the lock is held; nil for a subcommand that does not wait for one.
     @MainThread
     static func using(
@@ -130,9 +127,9 @@ enum TicketCommands {
             let redlock = try log.client(of: try NodeOptions.urls(arguments), configuration: configuration)
             return try await redlock.shuttingDown { try await body(redlock, log) }
         } catch let error as RedlockError {
-            guard error.code != .invalidArgument else { throw UsageError(EventLog.words(error.message)) }
+            guard error.code != .invalidArgument else { throw UsageError(EventLog.withOptionNames(error.message)) }
             log.failure(
-                EventLog.words(error.description), code: error.code.rawValue,
+                EventLog.withOptionNames(error.description), code: error.code.rawValue,
                 hint: error.code == .unavailable && conflict != nil ? log.hint(for: error.code) : "")
             return switch error.code {
             case .heldByAnother: conflict ?? ExitCode.heldByAnother
@@ -146,8 +143,10 @@ enum TicketCommands {
 
 /// Standard input, read by line. Not by `readLine`, which would keep `exit` waiting.
 enum StandardLine {
-    /// The next line without its end. It blocks.
-    static func read() -> String {
+    /// The next line, without its line break. Another thread reads it, so that signals end the program meanwhile.
+    static func read() async -> String { await Task.detached { readLineBlocking() }.value }
+
+    private static func readLineBlocking() -> String {
         var byte: UInt8 = 0
         var line: [UInt8] = []
         while unsafe RedlockPlatform.read(STDIN_FILENO, &byte, 1) == 1, byte != 0x0a { line.append(byte) }

@@ -3,7 +3,7 @@ import Redlock
 /// Decides what to print while the program waits for a lock, so that no wait that needs a person is silent.
 struct WaitNotice: Sendable {
     /// How long there must be no quorum before a line says so.
-    private static let outagePatience = Duration.milliseconds(400)
+    private static let outageNoticeDelay = Duration.milliseconds(400)
     /// The least time between two lines with different causes, and with the same cause.
     private static let shortestPause = Duration.seconds(10)
     private static let repetition = Duration.seconds(300)
@@ -15,7 +15,7 @@ struct WaitNotice: Sendable {
         /// With the reasons of the failures, such as a wrong password.
         case outage(Set<String>)
 
-        func isNews(after other: Cause) -> Bool {
+        func isNew(since other: Cause) -> Bool {
             if case (.outage(let now), .outage(let before)) = (self, other) {
                 !now.isSubset(of: before)
             } else {
@@ -52,7 +52,7 @@ struct WaitNotice: Sendable {
 
     /// The text for a wait that takes long; nil if one was printed already, or if the wait is expected.
     ///
-    /// - Parameter isWatched: Whether a person reads along. Otherwise it is normal to wait for a holder, and cron must not
+    /// - Parameter isWatched: Whether standard error is a terminal. Otherwise it is normal to wait for a holder, and cron must not
     ///   send a mail about it.
     mutating func reminder(isWatched: Bool, at now: ContinuousClock.Instant) -> String? {
         printed == nil && (cause != .holder || isWatched || isEndless) ? text(at: now) : nil
@@ -73,8 +73,8 @@ struct WaitNotice: Sendable {
     private func isDue(at now: ContinuousClock.Instant) -> Bool {
         guard let since = noQuorumSince else { return printed.map { $0.cause != .holder } ?? false }
         if cause == .quarantine, printed?.cause != .quarantine { return true }
-        guard now - since >= Self.outagePatience else { return false }
-        return printed.map { now - $0.at >= (cause.isNews(after: $0.cause) ? Self.shortestPause : Self.repetition) }
+        guard now - since >= Self.outageNoticeDelay else { return false }
+        return printed.map { now - $0.at >= (cause.isNew(since: $0.cause) ? Self.shortestPause : Self.repetition) }
             ?? true
     }
 

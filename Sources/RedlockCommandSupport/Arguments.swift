@@ -43,9 +43,9 @@ package struct Arguments: Sendable {
                 continue
             }
             if word[1] == Self.dash {
-                try takeLong(word, words: &words)
+                try parseLongOption(word, words: &words)
             } else {
-                try takeLetters(word, words: &words)
+                try parseShortOptions(word, words: &words)
             }
         }
     }
@@ -54,16 +54,16 @@ package struct Arguments: Sendable {
     private static let equals = UInt8(ascii: "=")
     private static let separator = [dash, dash]
 
-    /// Takes `--name`, `--name=VALUE`, or `--name` before its value.
-    private mutating func takeLong(_ word: [UInt8], words: inout ArraySlice<[UInt8]>) throws(UsageError) {
+    /// Parses `--name`, `--name=VALUE`, or `--name` before its value.
+    private mutating func parseLongOption(_ word: [UInt8], words: inout ArraySlice<[UInt8]>) throws(UsageError) {
         let parts = word.split(separator: Self.equals, maxSplits: 1, omittingEmptySubsequences: false)
         let spelling = String(decoding: parts[0], as: UTF8.self)
         let option = try Self.option(spelling, among: declared)
-        try take(option, spelling: spelling, attached: parts.count == 2 ? parts[1] : nil, words: &words)
+        try record(option, spelling: spelling, attached: parts.count == 2 ? parts[1] : nil, words: &words)
     }
 
-    /// Takes `-n`, `-nv`, `-w5`, `-nw5`, or `-w` before its value.
-    private mutating func takeLetters(_ word: [UInt8], words: inout ArraySlice<[UInt8]>) throws(UsageError) {
+    /// Parses `-n`, `-nv`, `-w5`, `-nw5`, or `-w` before its value.
+    private mutating func parseShortOptions(_ word: [UInt8], words: inout ArraySlice<[UInt8]>) throws(UsageError) {
         let text = String(decoding: word, as: UTF8.self)
         let name = text.dropFirst().prefix { $0 != "=" }
         // A long name with one dash would otherwise be read as letters and a value.
@@ -87,13 +87,13 @@ package struct Arguments: Sendable {
             let assigns = rest.first == Self.equals
             if option.value != nil || assigns {
                 let value = assigns ? rest.dropFirst() : rest
-                return try take(option, spelling: spelling, attached: rest.isEmpty ? nil : value, words: &words)
+                return try record(option, spelling: spelling, attached: rest.isEmpty ? nil : value, words: &words)
             }
             found.append((option.name, []))
         }
     }
 
-    private mutating func take(
+    private mutating func record(
         _ option: Option, spelling: String, attached: ArraySlice<UInt8>?, words: inout ArraySlice<[UInt8]>
     ) throws(UsageError) {
         guard let kind = option.value else {
@@ -166,7 +166,7 @@ extension Arguments {
             guard let variable = option.variable, let value = settings[variable] else { continue }
             variables[option.name] = variable
             var rest: ArraySlice<[UInt8]> = []
-            try take(option, spelling: variable, attached: value[...], words: &rest)
+            try record(option, spelling: variable, attached: value[...], words: &rest)
         }
     }
 
@@ -177,20 +177,18 @@ extension Arguments {
 // MARK: - Values
 
 extension Arguments {
-    package func has(_ name: String) -> Bool { !all(name).isEmpty }
+    package func has(_ name: String) -> Bool { !allBytes(name).isEmpty }
 
     /// The value as text. If the option is repeated, the last value counts.
     package func value(_ name: String) -> String? { values(name).last }
 
-    package func values(_ name: String) -> [String] { all(name).map { String(decoding: $0, as: UTF8.self) } }
+    package func values(_ name: String) -> [String] { allBytes(name).map { String(decoding: $0, as: UTF8.self) } }
 
     /// The value as bytes. If the option is repeated, the last value counts.
-    package func bytes(_ name: String) -> [UInt8]? { all(name).last }
+    package func bytes(_ name: String) -> [UInt8]? { allBytes(name).last }
 
     /// All values of an option, in their order.
-    package func allBytes(_ name: String) -> [[UInt8]] { all(name) }
-
-    private func all(_ name: String) -> [[UInt8]] {
+    package func allBytes(_ name: String) -> [[UInt8]] {
         precondition(declared.contains { $0.name == name }, "the option --\(name) is not declared")
         return found.filter { $0.name == name }.map(\.value)
     }

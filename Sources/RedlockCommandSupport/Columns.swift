@@ -2,6 +2,12 @@
 package enum Columns {
     package static let space = "  "
 
+    /// Left-aligned columns under a bold header.
+    package static func table(header: [String], rows: [[String]]) -> String {
+        let lines = aligned([header] + rows, left: header.count)
+        return ([Console.styled(lines[0], style: .strong)] + lines.dropFirst()).joined(separator: "\n")
+    }
+
     /// Aligns columns to their widest cell: the first `left` columns to the left, the others, usually numbers, to the
     /// right.
     package static func aligned(_ rows: [[String]], left: Int = 1) -> [String] {

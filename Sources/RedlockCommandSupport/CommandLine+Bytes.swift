@@ -9,13 +9,13 @@ extension [[UInt8]] {
     package init(of commandLine: CommandLine.Type) {
         let kept = unsafe cprocess_words()
         guard unsafe kept.count > 0, let words = unsafe kept.words else {
-            self = unsafe Self.words(Int(commandLine.argc), words: commandLine.unsafeArgv)
+            self = unsafe Self.copyWords(count: Int(commandLine.argc), from: commandLine.unsafeArgv)
             return
         }
-        self = unsafe Self.words(Int(kept.count), words: words)
+        self = unsafe Self.copyWords(count: Int(kept.count), from: words)
     }
 
-    private static func words(_ count: Int, words: UnsafePointer<UnsafeMutablePointer<CChar>?>) -> [[UInt8]] {
+    private static func copyWords(count: Int, from words: UnsafePointer<UnsafeMutablePointer<CChar>?>) -> [[UInt8]] {
         (0..<count).map { index in
             guard let word = unsafe words[index] else { return [] }
             return unsafe [UInt8](UnsafeRawBufferPointer(start: word, count: strlen(word)))

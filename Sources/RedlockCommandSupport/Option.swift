@@ -31,8 +31,6 @@ package struct Option: Sendable {
     package let help: String
     /// The text to write instead of an option that does not exist; nil for an existing option.
     let replacement: String?
-    /// Whether the help lists it. Completion knows all options.
-    package var isListed = true
     /// The heading under which the help lists it.
     var group = ""
     /// Another long name, as flock(1) has it.
@@ -65,13 +63,6 @@ package struct Option: Sendable {
     }
 
     package static let help = Option("help", short: "h", help: "print this text")
-
-    /// The same option, left out of the help.
-    package var unlisted: Option {
-        var option = self
-        option.isListed = false
-        return option
-    }
 
     package func also(_ alias: String) -> Option {
         var option = self

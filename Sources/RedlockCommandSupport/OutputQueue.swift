@@ -4,7 +4,7 @@ internal import RedlockPlatform
 /// Ctrl-S.
 ///
 /// The queue's own thread writes the text, so that the thread that adds a line never waits. Lines that do not fit are
-/// dropped. When there is room again, the number of dropped lines is printed.
+/// dropped. When the queue has capacity again, the number of dropped lines is printed.
 final class OutputQueue: Sendable {
     /// The largest number of bytes that may wait to be written.
     static let limitBytes = 262_144

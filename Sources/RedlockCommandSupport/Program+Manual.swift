@@ -38,7 +38,7 @@ extension Program {
         return page.text
     }
 
-    /// The page of a subcommand: all its options, also those that its help leaves out for lack of room.
+    /// The page of a subcommand.
     private func manual(of subcommand: Subcommand) -> String {
         var page = page(pageName(subcommand), summary: subcommand.summary)
         page.section("SYNOPSIS")

@@ -39,15 +39,14 @@ package struct Subcommand: Sendable {
     }
 
     /// The summary as a sentence.
-    var sentence: String { summary.prefix(1).uppercased() + summary.dropFirst() + "." }
+    var sentence: String { summary.capitalizedFirst + "." }
 
     /// The help for a terminal of 80 columns.
     func help(of program: String) -> String {
-        let listed = options.filter(\.isListed)
-        let groups = listed.map(\.group).reduce(into: [String]()) { if !$0.contains($1) { $0.append($1) } }
+        let groups = options.map(\.group).reduce(into: [String]()) { if !$0.contains($1) { $0.append($1) } }
         let tables = groups.map { group in
             (group.isEmpty ? "" : group + ":\n")
-                + Page.table(listed.filter { $0.group == group }.map { ($0.label, $0.fullHelp) })
+                + Page.table(options.filter { $0.group == group }.map { ($0.label, $0.fullHelp) })
         }
         let head = "usage: \(usage(of: program))\n" + Page.wrapped(sentence).joined(separator: "\n")
         return ([head] + tables + (notes.isEmpty ? [] : [notes])).joined(separator: "\n\n")

@@ -6,7 +6,7 @@ extension StringProtocol {
     /// noncharacters. Everything else is unchanged, including backslashes. So the text is for display only: it cannot
     /// always be converted back.
     package var printable: String {
-        // Nearly all texts are plain ASCII, and need no look at the properties of scalars.
+        // Nearly all texts are plain ASCII, and need no lookup of Unicode properties.
         if utf8.allSatisfy({ (0x20...0x7e).contains($0) }) || unicodeScalars.allSatisfy(\.isPrintable) {
             return String(self)
         }

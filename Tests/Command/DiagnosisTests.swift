@@ -155,17 +155,17 @@ struct DiagnosisTests {
     @Test("News are new and resolved findings; changed numbers are not news")
     func news() {
         let well = Self.diagnose(5)
-        #expect(well.news(since: nil) == ["fine: \(well.summary)"])
-        #expect(well.news(since: well) == [])
+        #expect(well.changes(since: nil) == ["fine: \(well.summary)"])
+        #expect(well.changes(since: well) == [])
         let ill = Self.diagnose(5, down: 1)
-        #expect(ill.news(since: well) == ["problem: node0: it refuses the connection", "warnings: \(ill.summary)"])
-        #expect(well.news(since: ill) == ["resolved: node0: it refuses the connection", "fine: \(well.summary)"])
+        #expect(ill.changes(since: well) == ["problem: node0: it refuses the connection", "warnings: \(ill.summary)"])
+        #expect(well.changes(since: ill) == ["resolved: node0: it refuses the connection", "fine: \(well.summary)"])
         // If a node goes down, its earlier findings do not count as resolved.
         let forgetful = Self.diagnose(5) { $1.stats["evicted_keys"] = $0 == 0 ? "1" : "0" }
         #expect(
-            ill.news(since: forgetful) == ["problem: node0: it refuses the connection", "warnings: \(ill.summary)"])
+            ill.changes(since: forgetful) == ["problem: node0: it refuses the connection", "warnings: \(ill.summary)"])
         #expect(
-            well.news(since: forgetful) == [
+            well.changes(since: forgetful) == [
                 "resolved: node0: it has evicted a key since the start, because memory was full",
                 "fine: \(well.summary)",
             ])
@@ -173,6 +173,6 @@ struct DiagnosisTests {
             Self.diagnose(3) { $1.memory = ["maxmemory": "2000000", "used_memory": "\(used)"] }
         }
         #expect(nearlyFull[0].findings != nearlyFull[1].findings)
-        #expect(nearlyFull[1].news(since: nearlyFull[0]) == [])
+        #expect(nearlyFull[1].changes(since: nearlyFull[0]) == [])
     }
 }

@@ -92,7 +92,7 @@ import Testing
             try Break([1], keys, lists: [], digits: digits)
         }
         let two = [1, 2].map { KeyReport(value: .lock(OwnerID(number: $0), label: "holder \($0)")) }
-        #expect(throws: Break.AmbiguousToken.self) { try made(two, "0") }
+        #expect(throws: Break.AmbiguousOwnerID.self) { try made(two, "0") }
         #expect(try made(two, "\(OwnerID(number: 2))")?.label == "holder 2")
         let unlisted = try [0, 1].map {
             try made([readers(count: Limits.reportedHolders + $0)], "\(OwnerID(number: 9))")

@@ -16,11 +16,11 @@ struct NumberFindingTests {
         let reports = numbers.indices.map { index in
             var server = ServerReport()
             if let number = numbers[index] {
-                (server.numbers, server.lowWaterMark) = ([number], lowWaterMarks?[index] ?? .missing)
+                (server.counters, server.lowWaterMark) = ([number], lowWaterMarks?[index] ?? .missing)
             }
             return NodeReport(node: "\(index)", host: nil, outcome: .success(server))
         }
-        return SetFindings.numbers(reports, expected: expected, lists: lists ?? [NodeSet(first: numbers.count)])
+        return SetFindings.counters(reports, expected: expected, lists: lists ?? [NodeSet(first: numbers.count)])
     }
 
     @Test(
