@@ -11,7 +11,7 @@ enum LiveScenarioCommand {
     private struct Trial: Sendable {
         var verdict: Verdict?
         /// The results that were not expected.
-        var faults: [String] = []
+        var differences: [String] = []
         var isUntimely = false
         var error: String?
     }
@@ -49,13 +49,13 @@ enum LiveScenarioCommand {
                 let result = try LiveRunner.run(scenario.live(stretch: stretch), usesTLS: usesTLS, isQuiet: true)
                 guard !result.isInterrupted else { break }
                 trial = Trial(
-                    verdict: result.outcome.verdict, faults: scenario.check(result),
-                    isUntimely: result.lateness > Scenario.latest)
+                    verdict: result.outcome.verdict, differences: scenario.check(result),
+                    isUntimely: result.lateness > Scenario.maximumLateness)
             } catch {
                 return Trial(error: "\(error)")
             }
             // A late fault can spoil a run, so a bad result is tried again. A good result stands.
-            if trial.faults.isEmpty || !trial.isUntimely { return trial }
+            if trial.differences.isEmpty || !trial.isUntimely { return trial }
         }
         return trial
     }
@@ -73,8 +73,8 @@ enum LiveScenarioCommand {
         for (index, scenario) in scenarios.enumerated() {
             var simulation = Simulation(scenario.schedule)
             let simulated = simulation.run().verdict
-            let counted = trials[index].filter { $0.verdict != nil && (!$0.isUntimely || $0.faults.isEmpty) }
-            let good = counted.filter { $0.faults.isEmpty }
+            let counted = trials[index].filter { $0.verdict != nil && (!$0.isUntimely || $0.differences.isEmpty) }
+            let good = counted.filter { $0.differences.isEmpty }
             let verdicts = Set(counted.compactMap { $0.verdict?.rawValue }).sorted().joined(separator: "/")
             Console.say(
                 row([
@@ -83,7 +83,9 @@ enum LiveScenarioCommand {
                         + (counted.count < times ? " (\(times - counted.count) did not count)" : ""),
                 ]))
             for trial in trials[index] {
-                for fault in trial.faults { Console.say("    \(trial.isUntimely ? "machine too busy: " : "")\(fault)") }
+                for difference in trial.differences {
+                    Console.say("    \(trial.isUntimely ? "machine too busy: " : "")\(difference)")
+                }
                 if let error = trial.error { Console.say("    \(error)") }
             }
             if good.count < counted.count { code = .safety }

@@ -23,9 +23,9 @@ enum SweepCommand {
             let report = try await run(arguments, repeatingEvery: 1)
             Console.say(report.nondeterminism)
             Console.say(
-                "\(Format.count(report.tally.runs, "seed")) ran twice, and \(report.tally.nondeterministic.count) differed; "
-                    + "hash \(String(report.tally.hash, radix: 16))")
-            return (report.tally.nondeterministic.isEmpty ? ExitCode.asExpected : .nondeterminism).rawValue
+                "\(Format.count(report.totals.runs, "seed")) ran twice, and \(report.totals.nondeterministic.count) differed; "
+                    + "hash \(String(report.totals.hash, radix: 16))")
+            return (report.totals.nondeterministic.isEmpty ? ExitCode.asExpected : .nondeterminism).rawValue
         })
 
     /// A thread ends the sweep when it has found this many bugs.
@@ -46,16 +46,16 @@ enum SweepCommand {
         let first = try description.seed()
         let begin = ContinuousClock.now
         let limit = try arguments.time("time-limit") ?? .seconds(Int64.max)
-        let tally = try await Parallel.run(
+        let totals = try await Parallel.run(
             count: arguments.number("seeds", 1...1_000_000_000, otherwise: 1_000), of: "runs",
             jobs: RedlockSim.jobs(arguments), start: SweepTotals(),
-            work: { number, tally in
+            work: { number, totals in
                 let schedule = try description.setting("seed", to: String(first + UInt64(number))).schedule()
-                Sweep.run(schedule, repeating: UInt64(number).isMultiple(of: repeated), into: &tally)
-                return tally.violated.count < bugLimit && begin.duration(to: .now) < limit
+                Sweep.run(schedule, repeating: UInt64(number).isMultiple(of: repeated), into: &totals)
+                return totals.violated.count < bugLimit && begin.duration(to: .now) < limit
             },
             add: { $0.add($1) })
-        return SweepReport(description: description, tally: tally, elapsed: begin.duration(to: .now))
+        return SweepReport(description: description, totals: totals, elapsed: begin.duration(to: .now))
     }
 
     /// Replays old failures, which must not return. Returns the paths of those that did.

@@ -5,29 +5,29 @@ import RedlockSimulation
 /// The result of a sweep, for people and for machines.
 struct SweepReport {
     let description: RunDescription
-    let tally: SweepTotals
+    let totals: SweepTotals
     let elapsed: Duration
 
     var exitCode: ExitCode {
         if let bug = bugs.first { return ExitCode(bug.violation) }
-        if !tally.nondeterministic.isEmpty { return .nondeterminism }
-        return tally.isVacuous ? .inconclusive : .asExpected
+        if !totals.nondeterministic.isEmpty { return .nondeterminism }
+        return totals.isVacuous ? .inconclusive : .asExpected
     }
 
-    private var bugs: [SweepTotals.Failure] { tally.violated.sorted { $0.schedule.seed < $1.schedule.seed } }
+    private var bugs: [SweepTotals.Failure] { totals.violated.sorted { $0.schedule.seed < $1.schedule.seed } }
     /// The situations that the profile should have reached.
-    private var missedMarks: [String] { (try? tally.marks.missing(in: description.profile()).map(\.words)) ?? [] }
+    private var missedMarks: [String] { (try? totals.marks.missing(in: description.profile()).map(\.words)) ?? [] }
 
     private func command(seed: UInt64) -> String { "  " + description.setting("seed", to: String(seed)).command() }
 
     var lines: [String] {
         let headline =
-            "\(tally.seedsWithOverlap.count) of \(Format.count(tally.runs, "run")) had two holders. "
-            + "\(bugs.count) showed a bug, and \(tally.inconclusive.count) fell outside the guarantee."
+            "\(totals.seedsWithOverlap.count) of \(Format.count(totals.runs, "run")) had two holders. "
+            + "\(bugs.count) showed a bug, and \(totals.inconclusive.count) fell outside the guarantee."
         let findings = bugs.prefix(10).flatMap {
             ["Bug (\($0.violation.oracle.rawValue)): \($0.violation.message)", command(seed: $0.schedule.seed)]
         }
-        let overlap = tally.seedsWithOverlap.sorted().prefix(1).flatMap {
+        let overlap = totals.seedsWithOverlap.sorted().prefix(1).flatMap {
             ["A run with two holders:", command(seed: $0)]
         }
         return [
@@ -37,12 +37,12 @@ struct SweepReport {
     }
 
     var nondeterminism: [String] {
-        tally.nondeterministic.sorted().prefix(10).flatMap { ["Not deterministic:", command(seed: $0)] }
+        totals.nondeterministic.sorted().prefix(10).flatMap { ["Not deterministic:", command(seed: $0)] }
     }
 
     private var breaches: [String] {
         Assumption.allCases.flatMap { assumption in
-            let seeds = tally.inconclusive.filter { $0.violation.violatedAssumption?.assumption == assumption }
+            let seeds = totals.inconclusive.filter { $0.violation.violatedAssumption?.assumption == assumption }
                 .map(\.schedule.seed).sorted()
             return seeds.prefix(1).flatMap {
                 ["\(Format.count(seeds.count, "run")): \(assumption.breachDescription)", command(seed: $0)]
@@ -53,23 +53,23 @@ struct SweepReport {
     /// The evidence for the verdict: how much happened, and how often each check was made.
     private var coverage: [String] {
         let checks = Oracle.allCases.filter { $0 != .canary }.map {
-            [$0.rawValue, Format.grouped(tally.checked(by: $0)), Format.grouped(tally.failures(of: $0))]
+            [$0.rawValue, Format.grouped(totals.checked(by: $0)), Format.grouped(totals.failures(of: $0))]
         }
         // The last element counts the runs without a lease.
-        let margins = tally.margins.dropLast().enumerated().filter { $1 > 0 }.map { "\($0): \(Format.grouped($1))" }
+        let margins = totals.margins.dropLast().enumerated().filter { $1 > 0 }.map { "\($0): \(Format.grouped($1))" }
         let milliseconds = max(1, elapsed.milliseconds)
-        let totals = [
-            "\(Format.count(tally.faults, "fault")), \(Format.count(tally.attempts, "attempt")), \(Format.count(tally.extensions, "renewal"))",
-            "\(Format.count(tally.grants, "grant")) (\(Format.grouped(tally.unexplainedGrants)) while all assumptions held)",
-            "\(Format.count(tally.fencedGrants, "fencing token")) (\(Format.grouped(tally.fencedGrantsWithinAssumptions)) while all assumptions held)",
-            "\(Format.count(tally.losses, "lease")) lost (\(Format.grouped(tally.extendingLosses)) with automatic renewal)",
+        let summary = [
+            "\(Format.count(totals.faults, "fault")), \(Format.count(totals.attempts, "attempt")), \(Format.count(totals.extensions, "renewal"))",
+            "\(Format.count(totals.grants, "grant")) (\(Format.grouped(totals.grantsWithinAssumptions)) while all assumptions held)",
+            "\(Format.count(totals.fencedGrants, "fencing token")) (\(Format.grouped(totals.fencedGrantsWithinAssumptions)) while all assumptions held)",
+            "\(Format.count(totals.losses, "lease")) lost (\(Format.grouped(totals.renewingLosses)) with automatic renewal)",
             "least margin of a run, in nodes: \(margins.joined(separator: ", "))",
-            "\(Format.count(tally.events, "event")) in \(Format.decimal(milliseconds, per: 1_000)) s, "
-                + "\(tally.duration / Format.millisecond / milliseconds) times as fast as real time",
+            "\(Format.count(totals.events, "event")) in \(Format.decimal(milliseconds, per: 1_000)) s, "
+                + "\(totals.duration / Format.millisecond / milliseconds) times as fast as real time",
         ]
-        return Columns.aligned([["check", "times made", "runs failed"]] + checks) + [""] + totals
+        return Columns.aligned([["check", "times made", "runs failed"]] + checks) + [""] + summary
             + missedMarks.map { "never reached: \($0)" }
-            + (tally.isVacuous ? ["These runs have too few grants to show anything."] : [])
+            + (totals.isVacuous ? ["These runs have too few grants to show anything."] : [])
     }
 
     /// Saves the schedule of each bug, shrunk, in its own file.
@@ -90,13 +90,13 @@ struct SweepReport {
             ])
         }
         return .record([
-            "schema": "redlock-sim/sweep", "version": 2, "runs": JSON(tally.runs),
-            "runs_with_overlap": JSON(tally.seedsWithOverlap.count), "runs_with_bug": JSON(bugs.count),
-            "runs_outside_guarantee": JSON(tally.inconclusive.count),
-            "nondeterministic": JSON(tally.nondeterministic.count), "grants": JSON(tally.grants),
-            "checked": .object(Oracle.allCases.map { JSON.Member($0.rawValue, value: JSON(tally.checked(by: $0))) }),
-            "least_margins": .array(tally.margins.map { JSON($0) }), "missed": .array(missedMarks.map { .string($0) }),
-            "hash": .string(String(tally.hash, radix: 16)), "failures": .array(failures),
+            "schema": "redlock-sim/sweep", "version": 2, "runs": JSON(totals.runs),
+            "runs_with_overlap": JSON(totals.seedsWithOverlap.count), "runs_with_bug": JSON(bugs.count),
+            "runs_outside_guarantee": JSON(totals.inconclusive.count),
+            "nondeterministic": JSON(totals.nondeterministic.count), "grants": JSON(totals.grants),
+            "checked": .object(Oracle.allCases.map { JSON.Member($0.rawValue, value: JSON(totals.checked(by: $0))) }),
+            "least_margins": .array(totals.margins.map { JSON($0) }), "missed": .array(missedMarks.map { .string($0) }),
+            "hash": .string(String(totals.hash, radix: 16)), "failures": .array(failures),
         ])
     }
 }

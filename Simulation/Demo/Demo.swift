@@ -38,46 +38,47 @@ struct Demo {
             print("the demo cannot start its servers: \(error); `make demo` installs what is missing")
             exit(1)
         }
-        let timeline = Transcript(nodes: cluster.urls.count)
-        timeline.introduce(cluster, resource: resource, ttl: ttl)
+        let transcript = Transcript(nodes: cluster.urls.count)
+        transcript.introduce(cluster, resource: resource, ttl: ttl)
 
-        let anna = try Contender("Anna", cluster: cluster, timeline: timeline)
-        let bert = try Contender("Bert", cluster: cluster, timeline: timeline)
-        try await play(cluster, timeline: timeline, anna, bert)
+        let anna = try Contender("Anna", cluster: cluster, transcript: transcript)
+        let bert = try Contender("Bert", cluster: cluster, transcript: transcript)
+        try await play(cluster, transcript: transcript, anna, bert)
         await anna.redlock.shutdown()
         await bert.redlock.shutdown()
         cluster.stop()
-        timeline.end()
+        transcript.end()
     }
 
     private static func play(
-        _ cluster: LocalCluster, timeline: Transcript, _ anna: Contender, _ bert: Contender
+        _ cluster: LocalCluster, transcript: Transcript, _ anna: Contender, _ bert: Contender
     ) async throws {
-        timeline.scene(
+        transcript.announce(
             "New servers look like servers that have lost their locks, so Anna waits out a short quarantine.")
         let annasWork = Task { await anna.work(for: .seconds(60), waitingUpTo: .seconds(20)) }
-        await timeline.waitForHolder()
-        timeline.scene("Anna works. Bert requests the lock too, and has to wait.")
+        await transcript.waitForHolder()
+        transcript.announce("Anna works. Bert requests the lock too, and has to wait.")
         let bertsWork = Task { await bert.work(for: .milliseconds(1_500), waitingUpTo: .seconds(60)) }
         try await Task.sleep(for: .milliseconds(1_200))
 
-        timeline.scene(
+        transcript.announce(
             "kill -9 of all five nodes. They come back empty. Anna reclaims her lock and works on; Bert waits.")
         for node in cluster.nodes { node.kill() }
         for node in cluster.nodes { try node.start() }
         try await Task.sleep(for: .seconds(5))
 
-        timeline.scene("kill -9 of nodes 1 and 2. Anna has three of five: a quorum. She keeps the lock and renews it.")
+        transcript.announce(
+            "kill -9 of nodes 1 and 2. Anna has three of five: a quorum. She keeps the lock and renews it.")
         cluster.nodes[0].kill()
         cluster.nodes[1].kill()
         try await Task.sleep(for: .seconds(2))
 
-        timeline.scene(
+        transcript.announce(
             "kill -9 of node 3. Two of five are not a quorum. Anna is told to stop before her lease expires.")
         cluster.nodes[2].kill()
         await annasWork.value
 
-        timeline.scene(
+        transcript.announce(
             "Nobody can have the lock now. Then the nodes come back, and Bert gets it after their quarantine.")
         for node in cluster.nodes[..<3] { try node.start() }
         await bertsWork.value

@@ -34,7 +34,7 @@ final class Transcript: Sendable {
         print("\nEverything is released, the servers are stopped, the temporary folder is gone.")
     }
 
-    func scene(_ text: String) {
+    func announce(_ text: String) {
         print("\n" + Console.styled(text, style: .strong))
         fflush(nil)
     }

@@ -77,19 +77,19 @@ struct ClientConfiguration: Hashable, Sendable {
     }
 
     init?(json: JSON) {
-        func time(_ key: String) -> Int64? {
+        func integer(_ key: String) -> Int64? {
             guard case .number(let number)? = json[key] else { return nil }
             return number
         }
-        guard let nodeTimeout = time("node_timeout_us"), let connectTimeout = time("connect_timeout_us"),
-            let retryDelay = time("retry_delay_us"), let retryJitter = time("retry_jitter_us"),
-            let drift = time("drift_ppm"), let lossMargin = time("loss_margin_us"),
-            let quarantine = time("quarantine_us"), let recovery = time("recovery_us"),
-            let dataLossQuarantine = time("data_loss_quarantine_us"),
+        guard let nodeTimeout = integer("node_timeout_us"), let connectTimeout = integer("connect_timeout_us"),
+            let retryDelay = integer("retry_delay_us"), let retryJitter = integer("retry_jitter_us"),
+            let drift = integer("drift_ppm"), let lossMargin = integer("loss_margin_us"),
+            let quarantine = integer("quarantine_us"), let recovery = integer("recovery_us"),
+            let dataLossQuarantine = integer("data_loss_quarantine_us"),
             case .bool(let fencing)? = json["fencing"],
             case .bool(let quarantines)? = json["quarantines"], case .bool(let watchesClocks)? = json["clock_watch"],
-            let fallbackDelay = time("fallback_delay_us"), let maximumHold = time("maximum_hold_us"),
-            let maximumAttempts = time("maximum_attempts")
+            let fallbackDelay = integer("fallback_delay_us"), let maximumHold = integer("maximum_hold_us"),
+            let maximumAttempts = integer("maximum_attempts")
         else { return nil }
         self.nodeTimeout = nodeTimeout * 1_000
         self.connectTimeout = connectTimeout * 1_000

@@ -9,7 +9,7 @@ enum ClientOrder: Hashable, Sendable {
     case work(client: Int, start: Int64)
     /// Finish the work under way, release, and end.
     case stop
-    /// Shut the coordinator down at once, with requests and leases still open, and end.
+    /// Shut the client down at once, with requests and leases still open, and end.
     case shutdown
 
     var line: String {

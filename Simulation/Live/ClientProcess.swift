@@ -23,21 +23,26 @@ package enum ClientProcess {
         let options = schedule.options
         let output = Output()
         let nodes = urls.compactMap { if case .string(let url) = $0 { url } else { nil } }
-        let lookout = Lookout(nodes: nodes, output: output)
+        let reporter = EventReporter(nodes: nodes, output: output)
         var settings = configuration.redlock
-        settings.observe { lookout.see($0) }
+        settings.observe { reporter.handle($0) }
         let redlock = try Redlock(nodes: nodes, configuration: settings)
         let contenders = (0..<options.workersPerClient).map { worker in
             Contender(
                 worker, redlock: redlock, options: options,
                 using: Randomness(seed: UInt64(bitPattern: seed), purpose: .workload, index: worker), output: output)
         }
-        lookout.contenders = contenders
+        reporter.contenders = contenders
         var work: [Task<Void, Never>] = []
         for await line in lines() {
             guard let order = ClientOrder(line: line) else { throw BadConfiguration() }
             switch order {
-            case .acquire, .extend, .release, .cancel, .write: pass(order, to: contenders)
+            case .acquire(let worker, let resource, let ttl, let wait, let autoRenew):
+                contenders[worker].acquire(resource, ttl: ttl, wait: wait, autoRenew: autoRenew)
+            case .extend(let worker, let ttl): contenders[worker].extend(ttl: ttl)
+            case .release(let worker): contenders[worker].release()
+            case .cancel(let worker): contenders[worker].cancel()
+            case .write(let worker, let delay): contenders[worker].write(in: delay)
             case .work(let client, let start):
                 guard let load = options.load else {
                     work += contenders.map { contender in Task { await contender.work() } }
@@ -64,18 +69,6 @@ package enum ClientProcess {
         }
         // Nobody reads the reports any more. The keys expire by their TTL, like those of any process that dies.
         exit(1)
-    }
-
-    private static func pass(_ order: ClientOrder, to contenders: [Contender]) {
-        switch order {
-        case .acquire(let worker, let resource, let ttl, let wait, let autoRenew):
-            contenders[worker].acquire(resource, ttl: ttl, wait: wait, autoRenew: autoRenew)
-        case .extend(let worker, let ttl): contenders[worker].extend(ttl: ttl)
-        case .release(let worker): contenders[worker].release()
-        case .cancel(let worker): contenders[worker].cancel()
-        case .write(let worker, let delay): contenders[worker].write(in: delay)
-        case .work, .stop, .shutdown: preconditionFailure("\(order) is for the process, not for a worker")
-        }
     }
 
     /// The lines of standard input. They are read on a separate thread.
@@ -117,8 +110,8 @@ final class Output: Sendable {
     }
 }
 
-/// The observer of the coordinator. It reports what the workers do not see.
-private final class Lookout: @unchecked Sendable {
+/// The observer of the client's events. It reports what the workers do not see.
+private final class EventReporter: @unchecked Sendable {
     private let nodes: [String]
     private let output: Output
     private let connected = Locked<Set<String>?>([])
@@ -130,7 +123,7 @@ private final class Lookout: @unchecked Sendable {
         self.output = output
     }
 
-    func see(_ event: Redlock.Event) {
+    func handle(_ event: Redlock.Event) {
         switch event.kind {
         case .nodeConnected:
             guard let node = event.node else { return }
@@ -146,7 +139,7 @@ private final class Lookout: @unchecked Sendable {
             output.write(ClientReport(.errorReply, at: MachineClock.now()))
         case .renewed, .renewalFailed:
             // A lease that is renewed notifies only the observer. The lease has its new end after this batch.
-            for contender in contenders { contender.mayHaveBeenExtended(event.kind == .renewed) }
+            for contender in contenders { contender.reportRenewal(succeeded: event.kind == .renewed) }
         case .nodeQuarantined:
             guard let name = event.node, let node = nodes.firstIndex(where: { $0.contains(name) }),
                 let remaining = event.remaining

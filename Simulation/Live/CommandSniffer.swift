@@ -2,7 +2,7 @@
 ///
 /// On the wire, a command is an array of strings ("Redis serialization protocol"). Anything else is skipped.
 struct CommandSniffer {
-    /// The library sends no longer commands.
+    /// No command of the library is longer than this.
     static let maximumBytes = 1 << 16
 
     private var bytes: [UInt8] = []
@@ -14,7 +14,7 @@ struct CommandSniffer {
         bytes += more
         var start = 0
         while let (words, end) = command(from: start) {
-            LockToken.commands(in: words).forEach(found)
+            WireOwnerID.commands(in: words).forEach(found)
             start = end
         }
         bytes.removeFirst(start)
@@ -53,12 +53,12 @@ struct CommandSniffer {
 }
 
 /// Finds the owner ID of an attempt in a command on the wire.
-enum LockToken {
+enum WireOwnerID {
     /// The library's owner IDs are 20 bytes in hexadecimal digits.
     static let length = 40
 
     /// Whether the word is an owner ID, or the value of a key: an owner ID, a space and a label.
-    static func isToken(_ word: [UInt8]) -> Bool {
+    static func isOwnerID(_ word: [UInt8]) -> Bool {
         word.count >= length && (word.count == length || word[length] == 0x20)
             && word.prefix(length).allSatisfy {
                 (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) || (0x61...0x66).contains($0)
@@ -78,7 +78,7 @@ enum LockToken {
         }
     }
 
-    struct Sight: Hashable, Sendable {
+    struct Match: Hashable, Sendable {
         let ownerID: String
         let resource: Int
         /// Whether the command only releases: nothing follows the owner ID, or only `quietly`. A release may be
@@ -88,12 +88,12 @@ enum LockToken {
 
     /// Returns the owner ID and the resource of a command. A script's digest looks like an owner ID, but stands before the
     /// resource, so it is skipped.
-    static func find(in words: [[UInt8]], resources: [[UInt8]: Int]) -> Sight? {
+    static func find(in words: [[UInt8]], resources: [[UInt8]: Int]) -> Match? {
         guard let position = words.firstIndex(where: { resources[$0] != nil }),
             let resource = resources[words[position]]
         else { return nil }
-        guard let index = words[(position + 1)...].firstIndex(where: isToken) else { return nil }
-        return Sight(
+        guard let index = words[(position + 1)...].firstIndex(where: isOwnerID) else { return nil }
+        return Match(
             ownerID: String(decoding: words[index].prefix(length), as: UTF8.self), resource: resource,
             isRelease: index == words.count - 1 || words.last == [UInt8]("quietly".utf8))
     }

@@ -132,9 +132,9 @@ final class Contender: Sendable {
         }
     }
 
-    /// Called when any lease of this process was extended, or failed to be. Reports it if it is the lease of this
+    /// Called when any lease of this process was renewed, or failed to be. Reports it if it is the lease of this
     /// worker.
-    func mayHaveBeenExtended(_ isExtended: Bool) {
+    func reportRenewal(succeeded: Bool) {
         guard state.withLock({ $0.holding != nil }) else { return }
         Task {
             guard let holding = state.withLock({ $0.holding }) else { return }
@@ -146,7 +146,7 @@ final class Contender: Sendable {
             }
             if isNew {
                 report(.extended, holding: holding, value: end)
-            } else if !isExtended {
+            } else if !succeeded {
                 report(.notExtended, holding: holding, value: end)
             }
         }
@@ -180,10 +180,10 @@ final class Contender: Sendable {
     // MARK: Releasing
 
     func release() {
-        Task { await letGo() }
+        Task { await releaseLease() }
     }
 
-    private func letGo() async {
+    private func releaseLease() async {
         let holding = state.withLock { state -> Holding? in
             guard !state.isReleasing else { return nil }
             state.isReleasing = state.holding != nil
@@ -219,7 +219,7 @@ final class Contender: Sendable {
                 if check(holding) { await write(holding, checkedAt: now, in: step) }
                 await sleep(until: now + step)
             }
-            await letGo()
+            await releaseLease()
         }
     }
 
@@ -242,7 +242,7 @@ final class Contender: Sendable {
             await request.value
             if let holding = state.withLock({ $0.holding }) {
                 await hold(holding)
-                await letGo()
+                await releaseLease()
                 await think()
             } else {
                 // A worker that asks again at once would keep all clients busy, itself included.
@@ -312,6 +312,6 @@ final class Contender: Sendable {
     /// Waits for the current request, and releases the lease.
     func end() async {
         await state.withLock({ $0.request })?.value
-        await letGo()
+        await releaseLease()
     }
 }

@@ -6,7 +6,7 @@ internal import RedlockSimulation
 final class KeyWatch: Sendable {
     /// The time between two probes, in nanoseconds.
     static let period: Int64 = 20_000_000
-    /// How many looks pass between two readings of the expiries.
+    /// How many probes pass between two readings of the expiries.
     private static let expiryPeriod = 25
 
     private let node: LiveNode
@@ -15,7 +15,7 @@ final class KeyWatch: Sendable {
     private let isStopped = Locked(false)
     private let finished = Signal()
 
-    /// Whether it writes something at every look. An idle server syncs a lone write at once, at any time within the
+    /// Whether it writes something at every probe. An idle server syncs a lone write at once, at any time within the
     /// second. A busy server syncs when the second is over, and the scenarios with a loss of power need this.
     private let keepsBusy: Bool
 
@@ -55,7 +55,7 @@ final class KeyWatch: Sendable {
             switch answer {
             case .array(let values) where values.count == keys.count:
                 record(values, known: &known, at: from)
-                history.recordProbe(at: node.index, look: LiveHistory.Look(from: from, to: to))
+                history.recordProbe(LiveHistory.Probe(from: from, to: to), of: node.index)
                 count += 1
                 if count % Self.expiryPeriod == 0, let connection = client?.0 {
                     checkExpiries(connection, values: values)

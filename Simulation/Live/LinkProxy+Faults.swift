@@ -3,17 +3,17 @@ internal import RedlockSimulation
 
 extension LinkProxy {
     /// What the proxy of one client saw on the wire.
-    enum Sight: Sendable {
+    enum WireEvent: Sendable {
         /// An owner ID was sent with a command.
-        case ownerID(LockToken.Sight, node: Int)
+        case ownerID(WireOwnerID.Match, node: Int)
         /// A command on this resource was delivered from a connection that the client had given up.
         case late(resource: Int, node: Int)
     }
 
-    /// Starts to serve. The proxy's thread calls `seen` with each sight and its time.
+    /// Starts to serve. The proxy's thread calls `seen` with each event and its time.
     func start(
         of client: Int, seed: UInt64, resources: [[UInt8]: Int],
-        seen: @escaping @Sendable (LinkProxy.Sight, Int64) -> Void
+        seen: @escaping @Sendable (LinkProxy.WireEvent, Int64) -> Void
     ) throws {
         var random = Randomness(seed: seed, purpose: .network, index: client)
         let tap = Tap(
@@ -22,9 +22,9 @@ extension LinkProxy {
                 return { bytes, time in
                     var touched: Int?
                     sniffer.feed(bytes) { words in
-                        guard let sight = LockToken.find(in: words, resources: resources) else { return }
-                        touched = sight.resource
-                        seen(.ownerID(sight, node: node), time)
+                        guard let match = WireOwnerID.find(in: words, resources: resources) else { return }
+                        touched = match.resource
+                        seen(.ownerID(match, node: node), time)
                     }
                     return touched
                 }

@@ -20,12 +20,12 @@ final class LiveClient: @unchecked Sendable {
     private let seed: UInt64
     private let view: [Int]
     private let reaper: Reaper
-    private let heard: @Sendable (LiveRecord) -> Void
+    private let onRecord: @Sendable (LiveRecord) -> Void
 
     private let life = Locked(Life())
     private let state = Locked(State())
     /// Set when a fault, or the end of the run, ends the process.
-    private let isToEnd = Locked(false)
+    private let isExitExpected = Locked(false)
     private var input: Int32 = -1
     private var reader = Signal()
     private var pauses = 0
@@ -45,7 +45,7 @@ final class LiveClient: @unchecked Sendable {
     init(
         index: Int, program: String, proxy: LinkProxy, urls: [String], clock: ClockControl?, schedule: Schedule,
         view: [Int],
-        reaper: Reaper, heard: @escaping @Sendable (LiveRecord) -> Void
+        reaper: Reaper, onRecord: @escaping @Sendable (LiveRecord) -> Void
     ) {
         self.index = index
         self.program = program
@@ -64,13 +64,13 @@ final class LiveClient: @unchecked Sendable {
         seed = schedule.seed
         self.view = view
         self.reaper = reaper
-        self.heard = heard
+        self.onRecord = onRecord
     }
 
     /// Whether the process reported that it reached all nodes. From any thread.
     var isReady: Bool { state.withLock { $0.isReady } }
     /// Whether the process ended although nothing asked it to. From any thread.
-    var hasDiedByItself: Bool { state.withLock { $0.hasEnded } && !isToEnd.withLock { $0 } }
+    var hasDiedByItself: Bool { state.withLock { $0.hasEnded } && !isExitExpected.withLock { $0 } }
     var isRunning: Bool { process != nil }
     private var process: ChildProcess? { life.withLock { $0.process } }
     private var epoch: Int { life.withLock { $0.epoch } }
@@ -91,7 +91,7 @@ final class LiveClient: @unchecked Sendable {
             return life.epoch
         }
         state.withLock { $0 = State() }
-        isToEnd.withLock { $0 = false }
+        isExitExpected.withLock { $0 = false }
         let (childInput, input) = try socketPair()
         let (childOutput, output) = try socketPair()
         defer {
@@ -134,15 +134,15 @@ final class LiveClient: @unchecked Sendable {
             while let end = unread.firstIndex(of: 0x0a) {
                 let line = String(decoding: unread[..<end], as: UTF8.self)
                 unread.removeFirst(end + 1)
-                if let report = ClientReport(line: line) { take(report, epoch: epoch) }
+                if let report = ClientReport(line: line) { receive(report, epoch: epoch) }
             }
         }
         state.withLock { $0.hasEnded = true }
     }
 
-    private func take(_ report: ClientReport, epoch: Int) {
+    private func receive(_ report: ClientReport, epoch: Int) {
         if report.kind == .ready { state.withLock { $0.isReady = true } }
-        heard(LiveRecord(.report(report), at: report.at, client: index, epoch: epoch))
+        onRecord(LiveRecord(.report(report), at: report.at, client: index, epoch: epoch))
     }
 
     func tell(_ order: ClientOrder) {
@@ -167,26 +167,26 @@ final class LiveClient: @unchecked Sendable {
     /// Sends SIGKILL. Returns when the process is gone.
     func kill() {
         guard let process else { return }
-        isToEnd.withLock { $0 = true }
+        isExitExpected.withLock { $0 = true }
         process.signal(SIGKILL)
-        bury(process)
+        reap(process)
     }
 
-    /// Orders the process to shut its coordinator down. The process then ends by itself.
+    /// Orders the process to shut its client down. The process then ends by itself.
     func beginShutdown() {
-        isToEnd.withLock { $0 = true }
+        isExitExpected.withLock { $0 = true }
         tell(.shutdown)
     }
 
     /// Ends the old process if it still runs.
     func endShutdown() {
         guard let process else { return }
-        isToEnd.withLock { $0 = true }
+        isExitExpected.withLock { $0 = true }
         if !reader.wait(seconds: 0) { process.signal(SIGKILL) }
-        bury(process)
+        reap(process)
     }
 
-    private func bury(_ process: ChildProcess) {
+    private func reap(_ process: ChildProcess) {
         process.wait()
         let now = MachineClock.now()
         reaper.forget(process)
@@ -194,13 +194,13 @@ final class LiveClient: @unchecked Sendable {
         input = -1
         reader.wait()
         life.withLock { $0.process = nil }
-        heard(LiveRecord(.clientGone, at: now, client: index, epoch: epoch))
+        onRecord(LiveRecord(.clientGone, at: now, client: index, epoch: epoch))
     }
 
     // MARK: The end
 
     func beginStop() {
-        isToEnd.withLock { $0 = true }
+        isExitExpected.withLock { $0 = true }
         tell(.stop)
     }
 
@@ -213,7 +213,7 @@ final class LiveClient: @unchecked Sendable {
         }
         let isOrderly = reader.wait(seconds: seconds)
         if !isOrderly { process.signal(SIGKILL) }
-        bury(process)
+        reap(process)
         return isOrderly
     }
 }

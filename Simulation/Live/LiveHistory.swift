@@ -6,10 +6,10 @@ final class LiveHistory: Sendable {
         var records: [LiveRecord] = []
         var ownerIDs: Set<String> = []
         /// When the keys of each node were read: from the request to the answer.
-        var looks: [[Look]]
+        var probes: [[Probe]]
     }
 
-    struct Look: Sendable {
+    struct Probe: Sendable {
         let from: Int64
         let to: Int64
     }
@@ -20,7 +20,7 @@ final class LiveHistory: Sendable {
     private let state: Locked<State>
 
     init(nodes: Int) {
-        state = Locked(State(looks: Array(repeating: [], count: nodes)))
+        state = Locked(State(probes: Array(repeating: [], count: nodes)))
     }
 
     func add(_ record: LiveRecord) {
@@ -28,16 +28,16 @@ final class LiveHistory: Sendable {
     }
 
     /// Records the first appearance of an owner ID.
-    func saw(ownerID: String, resource: Int, client: Int, at time: Int64) {
+    func recordAttempt(ownerID: String, resource: Int, client: Int, at time: Int64) {
         state.withLock { state in
             guard state.ownerIDs.insert(ownerID).inserted else { return }
             state.records.append(LiveRecord(.attempt(ownerID: ownerID, resource: resource), at: time, client: client))
         }
     }
 
-    func recordProbe(at node: Int, look: Look) {
-        state.withLock { $0.looks[node].append(look) }
+    func recordProbe(_ probe: Probe, of node: Int) {
+        state.withLock { $0.probes[node].append(probe) }
     }
 
-    var snapshot: (records: [LiveRecord], looks: [[Look]]) { state.withLock { ($0.records, $0.looks) } }
+    var snapshot: (records: [LiveRecord], probes: [[Probe]]) { state.withLock { ($0.records, $0.probes) } }
 }

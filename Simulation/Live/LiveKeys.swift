@@ -8,15 +8,15 @@ enum LiveKeys {
         String(decoding: Command.counterKey(of: [UInt8](key(of: resource).utf8)), as: UTF8.self)
     }
 
-    static func numbers(_ count: Int) -> [[UInt8]: Int] {
-        var numbers: [[UInt8]: Int] = [:]
-        for resource in 0..<count { numbers[Array(key(of: resource).utf8)] = resource }
-        return numbers
+    static func resourcesByKey(count: Int) -> [[UInt8]: Int] {
+        var resources: [[UInt8]: Int] = [:]
+        for resource in 0..<count { resources[Array(key(of: resource).utf8)] = resource }
+        return resources
     }
 
     /// The owner ID in the value of a key. Empty for a reservation, because nobody holds the lock then.
     static func ownerID(in value: String) -> String {
-        isReservation(value) ? "" : String(value.prefix(LockToken.length))
+        isReservation(value) ? "" : String(value.prefix(WireOwnerID.length))
     }
 
     /// The longest time for which the library sets a key with this value, in nanoseconds.

@@ -275,31 +275,31 @@ final class LiveNode: @unchecked Sendable {
         current.command("SCRIPT", "FLUSH")
     }
 
-    /// The fencing token of a resource; 0 if there is none.
-    func number(of resource: Int) -> Int64 {
+    /// The fencing counter of a resource; 0 if there is none.
+    func counter(of resource: Int) -> Int64 {
         guard case .string(let text) = current.command("GET", LiveKeys.counterKey(of: resource)) else { return 0 }
         return Int64(text) ?? 0
     }
 
-    func setCounter(of resource: Int, to number: String) {
-        current.command("SET", LiveKeys.counterKey(of: resource), number)
+    func setCounter(of resource: Int, to value: String) {
+        current.command("SET", LiveKeys.counterKey(of: resource), value)
     }
 
-    func setNumbers(to number: Int64, resources: Int) {
-        for resource in 0..<resources where self.number(of: resource) < number {
-            setCounter(of: resource, to: String(number))
+    func raiseCounters(to value: Int64, resources: Int) {
+        for resource in 0..<resources where self.counter(of: resource) < value {
+            setCounter(of: resource, to: String(value))
         }
     }
 
     /// One step of `redlock admin forget-counters` that scans all keys.
     ///
     /// - Parameter age: In nanoseconds.
-    func forgetNumbers(olderThan age: Int64) {
+    func forgetCounters(olderThan age: Int64) {
         // The cutoff is beyond every time, so only the node's own clock decides.
         guard case .array(let found)? = current.command("KEYS", "*\(Command.counterSuffix)") else { return }
         for case .string(let key) in found {
             current.command(
-                "EVAL", Script.forgetNumbers.source, "2", Command.lowWaterMarkKey, key, String(Limits.fencingProposal),
+                "EVAL", Script.forgetCounters.source, "2", Command.lowWaterMarkKey, key, String(Limits.fencingProposal),
                 String(age / 1_000), "0")
         }
     }
@@ -327,7 +327,7 @@ final class LiveNode: @unchecked Sendable {
         return current.command("PTTL", LiveKeys.key(of: resource))
     }
 
-    /// Deletes a resource's key and its fencing token.
+    /// Deletes a resource's key and its fencing counter.
     func forget(_ resource: Int) {
         current.command("DEL", LiveKeys.key(of: resource), LiveKeys.counterKey(of: resource))
     }

@@ -12,7 +12,7 @@ struct LiveReading {
     /// The machine's wall clock at the start, in nanoseconds since 1970.
     private let wall: Int64
     private let records: [LiveRecord]
-    private let looks: [[LiveHistory.Look]]
+    private let probes: [[LiveHistory.Probe]]
 
     private var history: [HistoryRecord] = []
     private var verdict = LiveVerdict()
@@ -43,7 +43,7 @@ struct LiveReading {
 
     init(
         _ schedule: Schedule, start: Int64, end: Int64, wall: Int64 = 0, records: [LiveRecord],
-        looks: [[LiveHistory.Look]]
+        probes: [[LiveHistory.Probe]]
     ) {
         self.schedule = schedule
         options = schedule.options
@@ -52,7 +52,7 @@ struct LiveReading {
         self.wall = wall
         self.records = records.enumerated().sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }
             .map(\.element)
-        self.looks = looks
+        self.probes = probes
         lives = Array(repeating: 0, count: schedule.options.clients)
         skews = Array(repeating: 0, count: schedule.options.clients)
         nodeClocks = (0..<schedule.options.nodes).map {
@@ -64,7 +64,7 @@ struct LiveReading {
     func check() -> LiveVerdict {
         var reading = self
         reading.read()
-        var checker = Checker(schedule, evidence: .sights, tracing: true)
+        var checker = Checker(schedule, evidence: .probes, tracing: true)
         for record in reading.history where record.at <= moment(finish) { checker.take(record) }
         checker.finish(at: moment(finish))
         return reading.verdict(of: checker)
@@ -91,9 +91,9 @@ struct LiveReading {
         for node in nodeClocks.indices { add(.nodeClock(node, nodeClocks[node], step: 0), at: start) }
         for client in 0..<options.clients { begin(client, at: start) }
         for record in records { take(record) }
-        for node in looks.indices {
-            for look in looks[node] where look.from >= start {
-                add(.looked(node: node, since: moment(look.from)), at: look.to)
+        for node in probes.indices {
+            for probe in probes[node] where probe.from >= start {
+                add(.probed(node: node, since: moment(probe.from)), at: probe.to)
             }
         }
         history = history.enumerated().sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }
@@ -137,7 +137,6 @@ struct LiveReading {
             trace.append(
                 TraceRecord(.faultEnd, at: at, value: Int64(index), text: schedule.faults[index].sentence))
         case .node(let node, let text): trace.append(TraceRecord(.node, at: at, node: node, text: text))
-        case .client(let client, let text): trace.append(TraceRecord(.client, at: at, client: client, text: text))
         case .breach(let name):
             if let assumption = Assumption(rawValue: name) { add(.broke(assumption), at: record.at) }
         case .clockSet(let node, let amount):
@@ -151,9 +150,9 @@ struct LiveReading {
             add(
                 .clientClock(client, clock: Clock(reading: 0), wall: Clock(reading: wall + skew)), at: record.at)
         case .keysLost(let node, let isSeen): add(.keysLost(node: node, isSeen ? .restart : .unseen), at: record.at)
-        case .numbersLost(let node):
+        case .countersLost(let node):
             for resource in 0..<options.resources {
-                add(.numberLost(node: node, resource: resource, nil), at: record.at)
+                add(.counterLost(node: node, resource: resource, nil), at: record.at)
             }
         case .promoted(let node): add(.nodeIsReplica(node, false), at: record.at)
         case .strangeExpiry(let node, let resource, let left):

@@ -8,14 +8,13 @@ struct LiveRecord: Sendable {
         case attempt(ownerID: String, resource: Int)
         /// A command was delivered after its client had closed the connection.
         case lateCommand(resource: Int, node: Int)
-        /// The owner ID that a node has for a resource from now on, according to a look at the node.
+        /// The owner ID that a node has for a resource from now on, according to a probe.
         case key(node: Int, resource: Int, ownerID: String)
         /// A fault of the schedule began; the value is its index.
         case faultBegan(Int)
         case faultEnded(Int)
-        /// Something happened to a node or a client. For the trace only.
+        /// Something happened to a node. For the trace only.
         case node(Int, String)
-        case client(Int, String)
         /// An assumption broke in a way that no other record shows.
         case breach(String)
         /// A node's wall clock was set by this amount, in nanoseconds.
@@ -26,8 +25,8 @@ struct LiveRecord: Sendable {
         case wallClock(client: Int, skew: Int64)
         /// A node may have lost all its keys. `isSeen`: the node has a new process, so clients quarantine it.
         case keysLost(Int, isSeen: Bool)
-        /// A node may have lost its fencing tokens.
-        case numbersLost(Int)
+        /// A node may have lost its fencing counters.
+        case countersLost(Int)
         /// A replica at the node's address is a primary now.
         case promoted(Int)
         /// A key does not expire, or expires too late.

@@ -112,8 +112,8 @@ extension LiveRun {
             trace(node, text: "killed")
         case .nodeRestart: nodes[node].shutDown()
         case .nodeWipe:
-            loseKeys(of: node, isSeen: true)
-            loseNumbers(of: node)
+            recordKeyLoss(of: node, isSeen: true)
+            recordCounterLoss(of: node)
             nodes[node].wipe()
         // Until the end of the fault, the proxies lead to the dead primary.
         case .nodeSlowFailover: nodes[node].failOver(promoting: false)
@@ -127,18 +127,18 @@ extension LiveRun {
         case .fsyncStall: nodes[node].stallSync(by: fault.amount)
         case .nodeErrors: nodes[node].beginErrors(fault.text)
         case .nodeClockJump, .nodeClockStrobe: jump(node, by: fault.amount)
-        case .nodeClockRate: setRate(node, rate: fault.amount)
+        case .nodeClockRate: setRate(of: node, to: fault.amount)
         case .nodeFlush:
-            loseKeys(of: node, isSeen: false)
-            loseNumbers(of: node)
+            recordKeyLoss(of: node, isSeen: false)
+            recordCounterLoss(of: node)
             nodes[node].flush()
         case .nodeEvict:
-            loseKeys(of: node, isSeen: false)
-            loseNumbers(of: node)
+            recordKeyLoss(of: node, isSeen: false)
+            recordCounterLoss(of: node)
             nodes[node].evict()
         case .nodeFailover, .nodeReplica:
-            loseKeys(of: node, isSeen: true)
-            loseNumbers(of: node)
+            recordKeyLoss(of: node, isSeen: true)
+            recordCounterLoss(of: node)
             nodes[node].failOver(promoting: fault.kind == .nodeFailover)
             routeClients(to: node)
             trace(node, text: "a replica took its place")
@@ -148,12 +148,12 @@ extension LiveRun {
         case .nodeInfoDenied: nodes[node].setInfoDenied(true)
         case .nodeMemory:
             let policy = Fault.EvictionPolicy(rawValue: fault.text) ?? .noEviction
-            if policy != .noEviction { loseKeys(of: node, isSeen: false) }
-            if policy.evictsNumbers { loseNumbers(of: node) }
+            if policy != .noEviction { recordKeyLoss(of: node, isSeen: false) }
+            if policy.evictsCounters { recordCounterLoss(of: node) }
             nodes[node].beginShortage(policy)
         case .scriptFlush: nodes[node].flushScripts()
-        case .nodeBadNumber: nodes[node].setNumbers(to: fault.amount, resources: options.resources)
-        case .nodeForgetCounters: nodes[node].forgetNumbers(olderThan: fault.amount)
+        case .nodeBadCounter: nodes[node].raiseCounters(to: fault.amount, resources: options.resources)
+        case .nodeForgetCounters: nodes[node].forgetCounters(olderThan: fault.amount)
         default: break
         }
     }
@@ -167,8 +167,8 @@ extension LiveRun {
                 trace(node, text: "up")
                 if nodes[node].wasReplaced || nodes[node].forgets(losingPower: losesPower) {
                     let hadKeys = away < options.ttl + options.ttl / 10
-                    if hadKeys { loseKeys(of: node, isSeen: true) }
-                    loseNumbers(of: node)
+                    if hadKeys { recordKeyLoss(of: node, isSeen: true) }
+                    recordCounterLoss(of: node)
                 }
             }
             if losesPower { for client in clients { client.proxy.unblock(node) } }
@@ -176,10 +176,10 @@ extension LiveRun {
         case .nodeSlow: for client in clients { client.proxy.change(node) { $0.service -= fault.amount } }
         case .fsyncStall: nodes[node].stallSync(by: -fault.amount)
         case .nodeErrors: nodes[node].endErrors(fault.text)
-        case .nodeBadNumber: correctNumbers(node, after: fault)
+        case .nodeBadCounter: correctCounters(on: node, after: fault)
         case .nodeReplica, .nodeSlowFailover:
-            loseKeys(of: node, isSeen: true)
-            loseNumbers(of: node)
+            recordKeyLoss(of: node, isSeen: true)
+            recordCounterLoss(of: node)
             nodes[node].promote()
             routeClients(to: node)
             history.add(LiveRecord(.promoted(node), at: MachineClock.now()))
@@ -189,7 +189,7 @@ extension LiveRun {
         case .nodeMemory: nodes[node].endShortage(Fault.EvictionPolicy(rawValue: fault.text) ?? .noEviction)
         case .nodeClockRate:
             let other = schedule.faults.inForce(fault.kind, on: node, at: fault.end)
-            setRate(node, rate: other?.amount ?? LiveNode.baseRate(of: node, options: options))
+            setRate(of: node, to: other?.amount ?? LiveNode.baseRate(of: node, options: options))
         default: break
         }
     }
@@ -201,12 +201,12 @@ extension LiveRun {
 
     /// Records that a node lost keys. If it has a new process, clients can see this and quarantine the node, unless they are
     /// configured not to.
-    private func loseKeys(of node: Int, isSeen: Bool) {
+    private func recordKeyLoss(of node: Int, isSeen: Bool) {
         history.add(LiveRecord(.keysLost(node, isSeen: isSeen), at: MachineClock.now()))
     }
 
-    private func loseNumbers(of node: Int) {
-        history.add(LiveRecord(.numbersLost(node), at: MachineClock.now()))
+    private func recordCounterLoss(of node: Int) {
+        history.add(LiveRecord(.countersLost(node), at: MachineClock.now()))
     }
 
     func jump(_ node: Int, by amount: Int64) {
@@ -215,18 +215,18 @@ extension LiveRun {
         trace(node, text: "clock set by \(Format.length(amount))")
     }
 
-    /// Corrects the numbers that `fault` wrote, as far as that loses no token.
-    private func correctNumbers(_ node: Int, after fault: Fault) {
+    /// Corrects the fencing counters that `fault` wrote, as far as that loses no token.
+    private func correctCounters(on node: Int, after fault: Fault) {
         for resource in 0..<options.resources {
-            let numbers = nodes.map { $0.number(of: resource) }
-            guard let number = fault.correction(on: node, of: numbers, among: schedule.faults, options: options) else {
+            let counters = nodes.map { $0.counter(of: resource) }
+            guard let value = fault.correction(on: node, of: counters, among: schedule.faults, options: options) else {
                 continue
             }
-            nodes[node].setCounter(of: resource, to: String(number))
+            nodes[node].setCounter(of: resource, to: String(value))
         }
     }
 
-    private func setRate(_ node: Int, rate: Int64) {
+    private func setRate(of node: Int, to rate: Int64) {
         history.add(LiveRecord(.clockRate(node: node, rate), at: MachineClock.now()))
         nodes[node].clock?.setRate(rate)
         trace(node, text: "clock off by \(Format.decimal(rate, per: 1_000)) ppm")

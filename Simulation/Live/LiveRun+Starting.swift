@@ -133,12 +133,12 @@ extension LiveRun {
             return link
         }
         let proxy = try LinkProxy(links: links, certificate: certificate)
-        let resources = LiveKeys.numbers(options.resources)
-        try proxy.start(of: client, seed: schedule.seed, resources: resources) { [history] sight, time in
-            switch sight {
-            case .ownerID(let sight, _):
-                guard !sight.isRelease else { return }
-                history.saw(ownerID: sight.ownerID, resource: sight.resource, client: client, at: time)
+        let resources = LiveKeys.resourcesByKey(count: options.resources)
+        try proxy.start(of: client, seed: schedule.seed, resources: resources) { [history] event, time in
+            switch event {
+            case .ownerID(let match, _):
+                guard !match.isRelease else { return }
+                history.recordAttempt(ownerID: match.ownerID, resource: match.resource, client: client, at: time)
             case .late(let resource, let node):
                 history.add(LiveRecord(.lateCommand(resource: resource, node: node), at: time, client: client))
             }

@@ -60,7 +60,7 @@ package final class LiveRun {
     let nodeQueues: [DispatchQueue]
     let clientQueues: [DispatchQueue]
     let failure = Locked<LiveError?>(nil)
-    /// The delay of the latest action, in nanoseconds.
+    /// The longest delay of an action, in nanoseconds.
     let lateness = Locked<Int64>(0)
     /// The time on ``MachineClock`` from which the times of the schedule count.
     private(set) var start: Int64 = 0
@@ -111,10 +111,10 @@ package final class LiveRun {
         if endOfLoad == nil { drainKeys() }
         for watch in watches { watch.stop() }
         watches = []
-        let (records, looks) = history.snapshot
+        let (records, probes) = history.snapshot
         let reading = LiveReading(
             schedule, start: start, end: endOfLoad ?? MachineClock.now(), wall: start + wallOffset, records: records,
-            looks: looks)
+            probes: probes)
         return LiveResult(
             reading.check(), notes: notes, leaks: usage.leaks, lateness: lateness.withLock { $0 },
             isInterrupted: isInterrupted)
@@ -214,7 +214,7 @@ package final class LiveRun {
         }
         guard start > 0 else { return }
         checkWallClock()
-        usage.sample(at: usages(), now: now)
+        usage.sample(usages(), at: now)
         setup.progress("\(Format.decimal((now - start) / 1_000_000, per: 1_000)) s: \(tally.words)")
     }
 

@@ -16,7 +16,7 @@ protocol LiveServer: AnyObject, Sendable {
     func kill()
     func pause()
     func resume()
-    /// Sends a Redis command. Nil without an answer, which other stores never give.
+    /// Sends a Redis command. Nil if there is no answer, and always for other stores.
     @discardableResult func command(_ words: String...) -> BlockingClient.Answer?
 }
 

@@ -28,5 +28,5 @@ extension Scenario {
 
     /// The largest allowed lateness, in nanoseconds. After that, a step of the scenario would meet another situation
     /// than intended.
-    package static let latest: Int64 = 50_000_000
+    package static let maximumLateness: Int64 = 50_000_000
 }

@@ -1,12 +1,12 @@
-/// Finds leaks: compares what each process uses at the end with what it used after running in.
+/// Finds leaks: compares what each process uses at the end with what it used after its warm-up.
 struct UsageWatch {
     /// How much growth is allowed. More counts as a leak.
     private let allowedDescriptors: Int
     private static let allowedBytes: Int64 = 16 << 20
 
-    /// How long a process runs in, in nanoseconds. In this time it opens connections and touches its memory for the
+    /// How long a process warms up, in nanoseconds. In this time it opens connections and touches its memory for the
     /// first time.
-    private static let runningIn: Int64 = 10_000_000_000
+    private static let warmUp: Int64 = 10_000_000_000
 
     private var firstSeen: [String: Int64] = [:]
     private var before: [String: ProcessUsage] = [:]
@@ -19,12 +19,12 @@ struct UsageWatch {
         allowedDescriptors = 16 + 2 * clients
     }
 
-    /// Records what each process uses after it has run in. To be called periodically.
-    mutating func sample(at usages: [(name: String, usage: ProcessUsage)], now: Int64) {
+    /// Records what each process uses after its warm-up. To be called periodically.
+    mutating func sample(_ usages: [(name: String, usage: ProcessUsage)], at now: Int64) {
         for (name, usage) in usages where before[name] == nil {
             let since = firstSeen[name] ?? now
             firstSeen[name] = since
-            if now - since >= Self.runningIn { before[name] = usage }
+            if now - since >= Self.warmUp { before[name] = usage }
         }
     }
 

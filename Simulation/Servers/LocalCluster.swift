@@ -18,12 +18,11 @@ package final class LocalCluster: Sendable {
 
     /// Starts the servers and waits until they answer.
     ///
-    /// By default they keep every write, as the servers of docker-compose.yml do. Without that, they would be quarantined
-    /// from voting for the first minute.
+    /// By default they keep every write, as the servers of docker-compose.yml do.
     ///
     /// - Parameters:
     ///   - options: More arguments for every redis-server.
-    ///   - tls: Makes how they speak TLS as well, each on a port of its own. Gets the cluster's folder, for certificates. Nil for
+    ///   - tls: Makes the settings for an additional TLS port on each server. Gets the cluster's folder, for certificates. Nil for
     ///     plain ports alone.
     package init(
         nodes count: Int = 5, persistence: LocalNode.Persistence = .everyWrite, options: [String] = [],

@@ -4,7 +4,7 @@ extension JSON {
     /// Reads a whole document.
     package init(parsing bytes: [UInt8]) throws(ParseError) {
         var reader = JSONReader(bytes)
-        self = try reader.document()
+        self = try reader.readDocument()
     }
 
     package init(parsing text: String) throws(ParseError) {
@@ -25,8 +25,8 @@ private struct JSONReader {
         self.bytes = bytes
     }
 
-    mutating func document() throws(JSON.ParseError) -> JSON {
-        let value = try value(depth: 0)
+    mutating func readDocument() throws(JSON.ParseError) -> JSON {
+        let value = try readValue(depth: 0)
         skipSpace()
         guard position == bytes.count else { throw error("something follows the document") }
         return value
@@ -47,48 +47,48 @@ private struct JSONReader {
         return bytes[position]
     }
 
-    private mutating func take(_ character: Unicode.Scalar) throws(JSON.ParseError) {
+    private mutating func expect(_ character: Unicode.Scalar) throws(JSON.ParseError) {
         guard try peek() == UInt8(ascii: character) else { throw error("'\(character)' is missing") }
         position += 1
     }
 
-    private mutating func value(depth: Int) throws(JSON.ParseError) -> JSON {
+    private mutating func readValue(depth: Int) throws(JSON.ParseError) -> JSON {
         guard depth <= Self.maximumDepth else { throw error("it is nested more than \(Self.maximumDepth) deep") }
         switch try peek() {
         case UInt8(ascii: "{"):
             var members: [JSON.Member] = []
-            try list("{", close: "}") { (reader: inout JSONReader) throws(JSON.ParseError) in
+            try readList(open: "{", close: "}") { (reader: inout JSONReader) throws(JSON.ParseError) in
                 guard try reader.peek() == UInt8(ascii: "\"") else { throw reader.error("a key is missing") }
-                let key = try reader.string()
-                try reader.take(":")
+                let key = try reader.readString()
+                try reader.expect(":")
                 guard !members.contains(where: { $0.key == key }) else {
                     throw reader.error("the key \"\(key)\" is there twice")
                 }
                 guard members.count < Self.maximumMembers else {
                     throw reader.error("an object has more than \(Self.maximumMembers) keys")
                 }
-                members.append(JSON.Member(key, value: try reader.value(depth: depth + 1)))
+                members.append(JSON.Member(key, value: try reader.readValue(depth: depth + 1)))
             }
             return .object(members)
         case UInt8(ascii: "["):
             var elements: [JSON] = []
-            try list("[", close: "]") { (reader: inout JSONReader) throws(JSON.ParseError) in
-                elements.append(try reader.value(depth: depth + 1))
+            try readList(open: "[", close: "]") { (reader: inout JSONReader) throws(JSON.ParseError) in
+                elements.append(try reader.readValue(depth: depth + 1))
             }
             return .array(elements)
-        case UInt8(ascii: "\""): return .string(try string())
-        case UInt8(ascii: "t"): return try word("true", value: .bool(true))
-        case UInt8(ascii: "f"): return try word("false", value: .bool(false))
-        case UInt8(ascii: "n"): return try word("null", value: .null)
-        default: return try number()
+        case UInt8(ascii: "\""): return .string(try readString())
+        case UInt8(ascii: "t"): return try readLiteral("true", value: .bool(true))
+        case UInt8(ascii: "f"): return try readLiteral("false", value: .bool(false))
+        case UInt8(ascii: "n"): return try readLiteral("null", value: .null)
+        default: return try readNumber()
         }
     }
 
-    private mutating func list(
-        _ open: Unicode.Scalar, close: Unicode.Scalar,
+    private mutating func readList(
+        open: Unicode.Scalar, close: Unicode.Scalar,
         _ element: (inout JSONReader) throws(JSON.ParseError) -> Void
     ) throws(JSON.ParseError) {
-        try take(open)
+        try expect(open)
         if try peek() == UInt8(ascii: close) {
             position += 1
             return
@@ -96,18 +96,18 @@ private struct JSONReader {
         while true {
             try element(&self)
             if try peek() == UInt8(ascii: close) { break }
-            try take(",")
+            try expect(",")
         }
         position += 1
     }
 
-    private mutating func word(_ word: String, value: JSON) throws(JSON.ParseError) -> JSON {
+    private mutating func readLiteral(_ word: String, value: JSON) throws(JSON.ParseError) -> JSON {
         guard bytes[position...].starts(with: word.utf8) else { throw error("an unknown word") }
         position += word.utf8.count
         return value
     }
 
-    private mutating func number() throws(JSON.ParseError) -> JSON {
+    private mutating func readNumber() throws(JSON.ParseError) -> JSON {
         let start = position
         while position < bytes.count, bytes[position] == UInt8(ascii: "-") || (0x30...0x39).contains(bytes[position]) {
             position += 1
@@ -122,7 +122,7 @@ private struct JSONReader {
         return .number(number)
     }
 
-    private mutating func string() throws(JSON.ParseError) -> String {
+    private mutating func readString() throws(JSON.ParseError) -> String {
         position += 1
         var content: [UInt8] = []
         while true {
@@ -133,14 +133,14 @@ private struct JSONReader {
             case UInt8(ascii: "\""):
                 guard let text = String(validating: content, as: UTF8.self) else { throw error("it is not UTF-8") }
                 return text
-            case UInt8(ascii: "\\"): try escape(into: &content)
+            case UInt8(ascii: "\\"): try readEscape(into: &content)
             case 0..<0x20: throw error("a control character in a string")
             default: content.append(byte)
             }
         }
     }
 
-    private mutating func escape(into content: inout [UInt8]) throws(JSON.ParseError) {
+    private mutating func readEscape(into content: inout [UInt8]) throws(JSON.ParseError) {
         guard position < bytes.count else { throw error("a string does not end") }
         let byte = bytes[position]
         position += 1
@@ -152,10 +152,10 @@ private struct JSONReader {
         case UInt8(ascii: "f"): content.append(0x0c)
         case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"): content.append(byte)
         case UInt8(ascii: "u"):
-            var units = [try codeUnit()]
+            var units = [try readCodeUnit()]
             if UTF16.isLeadSurrogate(units[0]), bytes[position...].starts(with: "\\u".utf8) {
                 position += 2
-                units.append(try codeUnit())
+                units.append(try readCodeUnit())
             }
             guard let text = String(validating: units, as: UTF16.self) else {
                 throw error("half of a surrogate pair is no character")
@@ -165,7 +165,7 @@ private struct JSONReader {
         }
     }
 
-    private mutating func codeUnit() throws(JSON.ParseError) -> UInt16 {
+    private mutating func readCodeUnit() throws(JSON.ParseError) -> UInt16 {
         let digits = String(decoding: bytes[position...].prefix(4), as: UTF8.self)
         guard digits.utf8.count == 4, let unit = UInt16(digits, radix: 16) else {
             throw error("\\u\(digits) is no character")

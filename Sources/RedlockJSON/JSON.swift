@@ -95,11 +95,13 @@ extension JSON {
         case .decimal(let value): text += String(value)
         case .string(let value): JSON.writeString(value, to: &text)
         case .array(let elements):
-            JSON.writeList("[", close: "]", elements: elements, to: &text, indent: indent, separators: separators) {
+            JSON.writeList(open: "[", close: "]", elements: elements, to: &text, indent: indent, separators: separators)
+            {
                 $0.write(to: &$1, indent: $2, separators: separators)
             }
         case .object(let members):
-            JSON.writeList("{", close: "}", elements: members, to: &text, indent: indent, separators: separators) {
+            JSON.writeList(open: "{", close: "}", elements: members, to: &text, indent: indent, separators: separators)
+            {
                 JSON.writeString($0.key, to: &$1)
                 $1 += separators.key
                 $0.value.write(to: &$1, indent: $2, separators: separators)
@@ -108,7 +110,7 @@ extension JSON {
     }
 
     private static func writeList<Element>(
-        _ open: String, close: String, elements: [Element], to text: inout String, indent: Int?,
+        open: String, close: String, elements: [Element], to text: inout String, indent: Int?,
         separators: Separators, _ write: (Element, inout String, Int?) -> Void
     ) {
         var line = open

@@ -1,6 +1,6 @@
 /// The times at which a job is due, around the moment at which it starts. All are in milliseconds since 1970, UTC.
 package struct DueTimes: Hashable, Sendable {
-    /// The last one that has come.
+    /// The latest due time that is not in the future.
     package var last: Int64
     package var next: Int64
 

@@ -9,7 +9,7 @@ package import RedlockCore
 /// A holder's first write has version n + 2, once it has seen version n on a quorum while its lease was valid. Its outcome has n + 3,
 /// once a quorum has n + 2. So of its writes that arrive after its lease, none is higher than the next holder's first one.
 ///
-/// The machine has no effects. Its shell carries out each ``Action``, and stops if the lease ends before the work begins.
+/// The machine has no effects. The client carries out each ``Action``, and stops if the lease ends before the work begins.
 package struct JobMachine: Sendable {
     package enum Action: Sendable {
         /// Send the ``nodeRequest``, and pass the answers to ``JobMachine/receive(_:)``.

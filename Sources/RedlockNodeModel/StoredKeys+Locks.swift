@@ -5,12 +5,12 @@ package import RedlockCore
 extension StoredKeys {
     /// Executes a command for an exclusive lock, and returns its answer and its effect.
     ///
-    /// - Parameter resources: The numbers of the command's names, in their order.
+    /// - Parameter resources: The indices of the command's names, in their order.
     package mutating func execute(
         _ command: Command, on resources: [Int], origin: Origin = Origin(), at reading: Int64
     ) -> (answer: Answer, effect: Effect) {
         if let error = refusal(of: command) { return (.error(error), .nothing) }
-        guard knows(command) else { return (Self.unknownScript, .nothing) }
+        guard loadScript(of: command) else { return (Self.unknownScript, .nothing) }
         for resource in resources { dropExpired(resource, at: reading) }
         let wall = Self.wall(reading)
         let isForeign = resources.contains {
@@ -26,14 +26,14 @@ extension StoredKeys {
             guard current == nil else { return (.refused(), .nothing) }
             set(entry(milliseconds), resources: resources)
             return (.granted, .set(over: current))
-        case .acquire(let milliseconds, let take):
+        case .acquire(let milliseconds, let form):
             return acquire(
-                command, entry: entry(milliseconds), resources: resources, number: take.proposedToken, at: wall)
-        case .raise(let number):
+                command, entry: entry(milliseconds), resources: resources, token: form.proposedToken, at: wall)
+        case .raise(let token):
             guard !isGone, !isForeign else {
                 return (isForeign ? .refused() : .missing, .nothing)
             }
-            let answer = accept(number, resources: resources, isFirstWrite: true)
+            let answer = accept(token, resources: resources, isFirstWrite: true)
             return (answer, answer == .granted ? .counterRaised(owner: held(resources[0])) : .nothing)
         case .extend(let milliseconds):
             guard !isForeign else { return (.refused(), .nothing) }
@@ -65,16 +65,16 @@ extension StoredKeys {
     }
 
     private mutating func acquire(
-        _ command: Command, entry: Entry, resources: [Int], number: Int64?, at wall: Int64
+        _ command: Command, entry: Entry, resources: [Int], token: Int64?, at wall: Int64
     ) -> (answer: Answer, effect: Effect) {
         if let error = memoryError { return (.error(error), .nothing) }
         if let refusal = refusal(of: command, resources: resources, at: wall) {
             return (refusal, .nothing)
         }
-        if let number, let refusal = refusal(resources, offer: number) { return (refusal, .nothing) }
+        if let token, let refusal = refusal(resources, offer: token) { return (refusal, .nothing) }
         set(entry, resources: resources)
         for resource in resources { leave(command, resource: resource) }
-        return (number.map { accept($0, resources: resources) } ?? .granted, .set(over: nil))
+        return (token.map { accept($0, resources: resources) } ?? .granted, .set(over: nil))
     }
 
     /// Why an acquire is refused; nil if it is granted. A request that is refused joins the queue of each name.
@@ -108,18 +108,18 @@ extension StoredKeys {
         resources.lazy.compactMap { refusal($0, offer: offer) }.first
     }
 
-    /// Accepts a number that is higher than that of each name.
+    /// Accepts a fencing token that is higher than the counter of each name.
     ///
     /// - Parameter isFirstWrite: Whether the script has not written yet. Later writes need no free memory.
     private mutating func accept(
-        _ number: Int64, resources: [Int], isFirstWrite: Bool = false
+        _ token: Int64, resources: [Int], isFirstWrite: Bool = false
     ) -> Answer {
-        if let refusal = refusal(resources, offer: number) { return refusal }
+        if let refusal = refusal(resources, offer: token) { return refusal }
         let top = resources.map { highest($0) }.max() ?? 0
-        guard number > top else { return .tooLow(top) }
+        guard token > top else { return .tooLow(top) }
         if isFirstWrite, let error = memoryError { return .error(error) }
         for resource in resources {
-            setCounter(resource, to: number)
+            setCounter(resource, to: token)
         }
         return .granted
     }

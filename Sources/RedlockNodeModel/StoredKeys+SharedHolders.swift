@@ -21,9 +21,10 @@ extension StoredKeys {
         let isSharedHolders = keys[resource]?.form == .sharedHolders(want)
         let isOther = !isSharedHolders && held(resource) != nil
         var others = isSharedHolders ? sharedHolders[resource].filter { $0.expiresAt >= wall } : []
-        // A holder is known by its permit too, but not to an operator.
+        // A holder's command must match its permit too. An operator who breaks the lock knows only the owner ID.
         let own = others.firstIndex { $0.ownerID == command.ownerID && ($0.permit == permit || command.isForeign) }
-        if command.isAcquire || command.setsKey && own == nil, let error = memoryError {
+        let needsMemory = command.isAcquire || (command.setsKey && own == nil)
+        if needsMemory, let error = memoryError {
             return (.error(error), .nothing)
         }
         let ttl: Int64
@@ -36,9 +37,8 @@ extension StoredKeys {
             }
             ttl = milliseconds
         case .extend(let milliseconds), .repair(let milliseconds):
-            guard own != nil || !isOther && !isTaken(permit, want: want, others: others) else {
-                return (.refused(), .nothing)
-            }
+            let isAvailable = !isOther && !isTaken(permit, want: want, others: others)
+            guard own != nil || isAvailable else { return (.refused(), .nothing) }
             guard own != nil || command.setsKey else { return (.missing, .nothing) }
             ttl = milliseconds
         case .release(.nothing):
@@ -78,13 +78,17 @@ extension StoredKeys {
         if isOther, permit != nil, case .sharedHolders(.permit(let count)) = keys[resource]?.form {
             return .refused(.otherPermits(Int(count)))
         }
-        let room = want.permits.map { $0 - holders.count } ?? .max
-        let (obstacle, end, owner): (Obstacle, Int64, OwnerID?)
+        let capacity = want.permits.map { $0 - holders.count } ?? .max
+        let obstacle: Obstacle
+        let end: Int64
+        let owner: OwnerID?
         if isOther, let key = keys[resource] {
             obstacle = .holder
             end = key.expiresAt
             owner = key.owner
-        } else if room > 0, let entry = firstNotPassed(by: command, resource: resource, room: room, at: wall) {
+        } else if capacity > 0,
+            let entry = firstNotPassed(by: command, resource: resource, capacity: capacity, at: wall)
+        {
             obstacle = .waiter
             end = entry.expiresAt
             owner = nil
@@ -105,11 +109,13 @@ extension StoredKeys {
 
     /// The waiter that keeps this request out; nil if it may pass all that are ahead.
     ///
-    /// - Parameter room: How many requests like this one can get the resource now.
-    private mutating func firstNotPassed(by command: Command, resource: Int, room: Int, at wall: Int64) -> QueueEntry? {
+    /// - Parameter capacity: How many requests like this one can get the resource now.
+    private mutating func firstNotPassed(by command: Command, resource: Int, capacity: Int, at wall: Int64)
+        -> QueueEntry?
+    {
         for index in 0...Limits.passedWaiters {
             guard let other = entry(at: index, of: resource, before: command.order, wall: wall) else { return nil }
-            if other.waiter.want != Want(command.mode) || index + 1 >= room || index == Limits.passedWaiters {
+            if other.waiter.want != Want(command.mode) || index + 1 >= capacity || index == Limits.passedWaiters {
                 return other
             }
         }

@@ -9,7 +9,7 @@ extension StoredKeys {
         package var expiresAt: Int64
         package var lifetime: Int64
 
-        /// A clock that is set back ends it too.
+        /// Whether the entry is still valid. It also becomes invalid if the clock is set back to before its creation.
         package func counts(at wall: Int64) -> Bool { (0...lifetime).contains(expiresAt - wall) }
     }
 
@@ -50,9 +50,8 @@ extension StoredKeys {
 
     mutating func join(_ command: Command, resource: Int, at wall: Int64) {
         leave(command, resource: resource)
-        guard case let lifetime = Int64(command.entry?.milliseconds ?? 0), lifetime > 0 else {
-            return
-        }
+        let lifetime = command.queueLifetime
+        guard lifetime > 0 else { return }
         let end = position(of: command, resource: resource)
         for index in (max(end - 2, 0)..<end).reversed() where !queues[resource].entries[index].counts(at: wall) {
             queues[resource].entries.remove(at: index)
@@ -67,7 +66,7 @@ extension StoredKeys {
 
     /// Notifies the head if it can have the resource now, and reserves a free key for it.
     ///
-    /// - Parameter mayShare: Whether the holders may have room for one more of their kind.
+    /// - Parameter mayShare: Whether the holders may have capacity for one more of their kind.
     mutating func serveHead(after command: Command, resource: Int, mayShare: Bool, at wall: Int64) {
         guard let head = entry(at: 0, of: resource, wall: wall) else {
             if keys[resource]?.isReserved == true { forget(resource) }
@@ -87,8 +86,12 @@ extension StoredKeys {
     }
 
     mutating func afterRelease(_ command: Command, resource: Int, isDeleted: Bool, at wall: Int64) {
-        guard hasQueues else { return isDeleted ? published.append((resource, .free)) : () }
-        guard isDeleted || command.entry?.milliseconds ?? 0 == 0 else { return }
+        guard hasQueues else {
+            if isDeleted { published.append((resource, .free)) }
+            return
+        }
+        let stopsWaiting = command.queueLifetime == 0
+        guard isDeleted || stopsWaiting else { return }
         join(command, resource: resource, at: wall)
         serveHead(after: command, resource: resource, mayShare: true, at: wall)
     }
@@ -96,6 +99,9 @@ extension StoredKeys {
 
 extension Command {
     var order: WaitQueue.Order { entry?.order ?? .last }
+
+    /// How long the request stays in the wait queue, in milliseconds; zero if it does not wait.
+    fileprivate var queueLifetime: Int64 { Int64(entry?.milliseconds ?? 0) }
 }
 
 extension StoredKeys.Entry {

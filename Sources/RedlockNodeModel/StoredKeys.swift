@@ -2,10 +2,10 @@ package import RedlockCore
 
 /// The memory of one Redis server as far as locks are concerned, and what the library's commands do to it.
 ///
-/// The simulator's nodes and the nodes in memory of `RedlockTesting` share it. Tests/NodeContract compares it with real servers,
+/// The simulator's nodes and the nodes in memory of `RedlockTesting` share it. Tests/Stores/Contract compares it with real servers,
 /// answer by answer. It has no clock and no network: every call gets the reading of the node's wall clock, in nanoseconds.
 ///
-/// Resources are numbered from zero. A resource has a key, a fencing token, or both.
+/// Resources are numbered from zero. A resource has a key, a fencing counter, or both.
 package struct StoredKeys: Sendable {
     /// A key as Redis stores it. Its value is the owner ID.
     package struct Entry: Sendable {
@@ -28,7 +28,7 @@ package struct StoredKeys: Sendable {
     package enum Form: Hashable, Sendable {
         /// An owner ID.
         case lock
-        /// Shared holders for holders that share the resource. The owner ID is nobody's.
+        /// Readers, or holders of permits. The owner ID is nobody's.
         case sharedHolders(Want)
         /// The key is kept for the head of the wait queue. The owner ID is nobody's.
         case reserved(WaitQueue.Order)
@@ -71,7 +71,7 @@ package struct StoredKeys: Sendable {
         case freed
         /// A release left the lock in the key.
         case left
-        /// A number was raised while this key existed.
+        /// A fencing counter was raised while this key existed.
         case counterRaised(owner: Entry?)
     }
 
@@ -85,7 +85,7 @@ package struct StoredKeys: Sendable {
         package let resource: Int
         package let before: Entry?
         package let sharedHolders: [SharedHolder]
-        package var number: Int64
+        package var counter: Int64
         package let lowWaterMark: Int64
     }
 
@@ -95,8 +95,8 @@ package struct StoredKeys: Sendable {
     /// The wait queue of each resource. Its changes are not recorded: a node that loses any write loses its queues.
     package internal(set) var queues: [Queue]
     /// The fencing token that was accepted last for each resource; zero for none.
-    package internal(set) var numbers: [Int64]
-    /// The lower bound for a resource without a number: at or above every deleted number.
+    package internal(set) var counters: [Int64]
+    /// The lower bound for a resource without a fencing counter: at or above every deleted counter.
     package internal(set) var lowWaterMark: Int64 = 0
     /// The text of the ``NodeRecord``.
     package var record: String?
@@ -123,7 +123,7 @@ package struct StoredKeys: Sendable {
         keys = Array(repeating: nil, count: resources)
         sharedHolders = Array(repeating: [], count: resources)
         queues = Array(repeating: Queue(), count: resources)
-        numbers = Array(repeating: 0, count: resources)
+        counters = Array(repeating: 0, count: resources)
     }
 
     private static let nanosecondsPerMillisecond: Int64 = 1_000_000
@@ -136,7 +136,7 @@ package struct StoredKeys: Sendable {
     @inline(__always)
     mutating func dropExpired(_ resource: Int, at reading: Int64) {
         let wall = Self.wall(reading)
-        if keys[resource]?.expiresAt ?? wall < wall { forget(resource) }
+        if let entry = keys[resource], entry.expiresAt < wall { forget(resource) }
         if queues[resource].expiresAt < wall, !queues[resource].entries.isEmpty { queues[resource] = Queue() }
     }
 
@@ -147,12 +147,12 @@ package struct StoredKeys: Sendable {
         return entry
     }
 
-    /// Adds a resource without key and number. Returns its number.
+    /// Adds a resource without a key or a fencing counter. Returns its index.
     package mutating func addResource() -> Int {
         keys.append(nil)
         sharedHolders.append([])
         queues.append(Queue())
-        numbers.append(0)
+        counters.append(0)
         return keys.count - 1
     }
 }
@@ -164,12 +164,12 @@ extension StoredKeys {
 
     package mutating func forgetMessages() { published.removeAll(keepingCapacity: true) }
 
-    /// Records the values before a change. Called before every change of a key, a number or the low-water mark.
+    /// Records the values before a change. Called before every change of a key, a fencing counter or the low-water mark.
     mutating func recordChange(_ resource: Int) {
         changes.append(
             Change(
                 resource: resource, before: keys[resource], sharedHolders: sharedHolders[resource],
-                number: numbers[resource],
+                counter: counters[resource],
                 lowWaterMark: lowWaterMark))
     }
 
@@ -179,7 +179,7 @@ extension StoredKeys {
         keys[change.resource] = change.before
         sharedHolders[change.resource] = change.sharedHolders
         queues[change.resource] = Queue()
-        numbers[change.resource] = change.number
+        counters[change.resource] = change.counter
         lowWaterMark = change.lowWaterMark
         keys[change.resource]?.origin.connection = 0
         keys[change.resource]?.origin.setAt = Origin.never
@@ -191,16 +191,16 @@ extension StoredKeys {
         keys[resource] = nil
     }
 
-    /// Deletes a key, its number and its wait queue.
-    package mutating func forgetWithNumber(_ resource: Int) {
+    /// Deletes a key, its fencing counter and its wait queue.
+    package mutating func forgetWithCounter(_ resource: Int) {
         forget(resource)
-        numbers[resource] = 0
+        counters[resource] = 0
         queues[resource] = Queue()
     }
 
     /// Deletes everything, as `FLUSHALL` does.
     package mutating func forgetAll() {
-        for resource in keys.indices { forgetWithNumber(resource) }
+        for resource in keys.indices { forgetWithCounter(resource) }
         lowWaterMark = 0
         record = nil
         values = StoredValues()
@@ -210,11 +210,11 @@ extension StoredKeys {
 
     package mutating func forgetCounter(_ resource: Int) {
         recordChange(resource)
-        numbers[resource] = 0
+        counters[resource] = 0
     }
 
     package mutating func forgetLowWaterMark() {
-        for resource in numbers.indices { recordChange(resource) }
+        for resource in counters.indices { recordChange(resource) }
         lowWaterMark = 0
     }
 
@@ -230,7 +230,7 @@ extension StoredKeys {
 
     package mutating func forgetScripts() { scripts = [] }
 
-    /// Deletes expired keys. Redis looks for them ten times a second, so a key that expired before the last probe is gone for
+    /// Deletes expired keys. Redis looks for them ten times a second, so a key that expired before the last sweep is gone for
     /// good.
     package mutating func sweepExpired(at reading: Int64) {
         for resource in keys.indices {
@@ -260,7 +260,7 @@ extension StoredKeys {
     /// Executes a command of the library, and returns its answer and its effect.
     ///
     /// - Parameters:
-    ///   - resource: The number of the command's key; ignored for a command without one.
+    ///   - resource: The index of the command's key; ignored for a command without one.
     ///   - subscribers: How many connections are subscribed to the key's channel, for a question.
     ///   - reading: The node's wall clock, in nanoseconds since 1970.
     package mutating func execute(
@@ -269,7 +269,7 @@ extension StoredKeys {
         if let error = refusal(of: command) { return (.error(error), .nothing) }
         if command.operation == .ask(.clock) { return (.clock(microseconds: reading / 1_000), .nothing) }
         if case .replaceRecord(let text, let expected) = command.operation {
-            if let error = isReplica ? Self.readOnly : memoryError { return (.error(error), .nothing) }
+            if let error = writeError { return (.error(error), .nothing) }
             guard record == expected else { return (.refused(), .nothing) }
             record = text
             return (.granted, .nothing)
@@ -279,7 +279,7 @@ extension StoredKeys {
         }
         if case .write(let value, let milliseconds) = command.operation {
             guard values.accepts(value, under: command.key, at: Self.wall(reading)) else { return (.granted, .nothing) }
-            if let error = isReplica ? Self.readOnly : memoryError { return (.error(error), .nothing) }
+            if let error = writeError { return (.error(error), .nothing) }
             values.write(value, under: command.key, for: milliseconds, at: Self.wall(reading))
             return (.granted, .nothing)
         }
@@ -289,7 +289,7 @@ extension StoredKeys {
         dropExpired(resource, at: reading)
         switch command.operation {
         case .verb:
-            guard knows(command) else { return (Self.unknownScript, .nothing) }
+            guard loadScript(of: command) else { return (Self.unknownScript, .nothing) }
             return executeOnSharedHolders(command, origin: origin, resource: resource, at: Self.wall(reading))
         case .requestHandOver:
             published.append((resource, .stepDown(command.ownerID)))
@@ -299,12 +299,12 @@ extension StoredKeys {
         }
     }
 
-    /// Whether the server knows the command's script. A script is known after its text was sent.
-    mutating func knows(_ command: Command) -> Bool {
+    /// Caches the command's script if its text is sent. Returns whether the server can run the command.
+    mutating func loadScript(of command: Command) -> Bool {
         let isShared = command.mode.hasSharedHolders
         let script: Script
         switch command.verb {
-        case .acquire(_, let take) where take != .plain: script = isShared ? .acquireShared : .acquire
+        case .acquire(_, let form) where form != .plain: script = isShared ? .acquireShared : .acquire
         case .extend: script = isShared ? .extendShared : .extend
         case .repair where isShared: script = .extendShared
         case .raise: script = .raise
@@ -327,7 +327,7 @@ extension StoredKeys {
         }
         report.waiters = queues[resource].entries.prefix(Limits.reportedWaiters).filter { $0.counts(at: wall) }.map(
             \.waiter)
-        report.fencingCounter = numbers[resource] > 0 ? numbers[resource] : nil
+        report.fencingCounter = counters[resource] > 0 ? counters[resource] : nil
         report.subscribers = subscribers
         return report
     }
@@ -347,6 +347,9 @@ extension StoredKeys {
 
     private static func isOutOfMemory(_ error: String) -> Bool { error.utf8.starts(with: "OOM".utf8) }
 
+    /// The error for a write that needs memory; nil if the server accepts it.
+    private var writeError: String? { isReplica ? Self.readOnly : memoryError }
+
     /// The error for a command that needs memory; nil if there is memory.
     var memoryError: String? {
         if let error = errors.last, Self.isOutOfMemory(error) { return error }
@@ -356,35 +359,35 @@ extension StoredKeys {
 
 // MARK: - Fencing tokens
 
-// The functions do what the library's scripts do on Redis. Numbers have no expiry, as on a real server, so a clock of the node
+// The functions do what the library's scripts do on Redis. Fencing counters have no expiry, as on a real server, so a clock of the node
 // cannot change them. Only the maintenance command deletes old ones, and it raises the low-water mark first.
 
 extension StoredKeys {
-    /// The lower bound for a proposal, which must be higher: the number, or the low-water mark if there is none.
-    package func highest(_ resource: Int) -> Int64 { numbers[resource] > 0 ? numbers[resource] : lowWaterMark }
+    /// The lower bound for a proposal, which must be higher: the fencing counter, or the low-water mark if there is none.
+    package func highest(_ resource: Int) -> Int64 { counters[resource] > 0 ? counters[resource] : lowWaterMark }
 
     /// Does the same as `redlock admin forget-counters --older-than`: raises the low-water mark to the node's clock minus the age (nanoseconds),
-    /// and deletes the numbers at or below it.
-    package mutating func forgetNumbers(olderThan age: Int64, at reading: Int64) {
+    /// and deletes the counters at or below it.
+    package mutating func forgetCounters(olderThan age: Int64, at reading: Int64) {
         let horizon = (reading - age) / 1_000
         lowWaterMark = max(lowWaterMark, horizon)
         let cutoff = max(lowWaterMark, horizon)
-        for resource in numbers.indices where numbers[resource] > 0 && numbers[resource] <= cutoff {
+        for resource in counters.indices where counters[resource] > 0 && counters[resource] <= cutoff {
             forgetCounter(resource)
         }
     }
 
-    /// Stores this number for all resources that have a lower one. Lowering a number would be the same as losing it.
-    package mutating func setNumbers(to number: Int64) {
-        for resource in numbers.indices where highest(resource) < number { setCounter(resource, to: number) }
+    /// Raises every lower fencing counter to this value. Lowering a counter would be the same as losing it.
+    package mutating func raiseCounters(to value: Int64) {
+        for resource in counters.indices where highest(resource) < value { setCounter(resource, to: value) }
     }
 
-    package mutating func setCounter(_ resource: Int, to number: Int64) {
+    package mutating func setCounter(_ resource: Int, to value: Int64) {
         recordChange(resource)
-        numbers[resource] = number
+        counters[resource] = value
     }
 
-    /// The scripts' error for a number that cannot be right; nil if there is none. The scripts check this before they change
+    /// The scripts' error for a counter or a proposed token that cannot be right; nil if there is none. The scripts check this before they change
     /// anything.
     func refusal(_ resource: Int, offer: Int64) -> Answer? {
         guard highest(resource) < Limits.highestFencingToken else {

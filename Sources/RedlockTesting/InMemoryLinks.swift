@@ -4,7 +4,7 @@ internal import RedlockIO
 internal import RedlockNodeModel
 internal import RedlockPlatform
 
-/// The links of one `Redlock` to nodes in memory. Used on the event loop of its loop, but for ``nodesChanged()``.
+/// The links of one `Redlock` to nodes in memory. Used only on its event loop, except for ``nodesChanged()``.
 final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     fileprivate enum Request {
         case shakeHands
@@ -34,7 +34,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     private var links: [Link?]
     /// Whether a request waits for its time.
     private var isAnyDelayed = false
-    /// Nodes with requests that ``flush()`` has not looked at.
+    /// Nodes with requests that ``flush()`` has not served yet.
     private var touched = NodeSet()
 
     init(to nodes: InMemoryNodes, loop: EventLoop, label: String) {
@@ -52,7 +52,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
 
     private var allNodes: Range<Int> { 0..<links.count / Kind.allCases.count }
 
-    /// Some node is in another state; from any thread.
+    /// Serves all links again, because a node has changed. Any thread may call it.
     func nodesChanged() {
         loop.perform { [weak self] in
             guard let self else { return }
@@ -126,7 +126,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
 
     var deadline: Int64? {
         guard isAnyDelayed else { return nil }
-        // A node that hangs is not waited for: it calls when it runs again.
+        // A node that hangs is not waited for: `nodesChanged()` is called when it resumes.
         let hanging = shared.state.withLock { $0.nodes.map(\.hangs) }
         let waiting = allNodes.filter { !hanging[$0] }
             .flatMap { node in Kind.allCases.map { links[index(node, kind: $0)] } }
@@ -174,7 +174,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         var output = Output(hasWaiters: !state.waiters.isEmpty)
         output.isOver = !state.nodes[node].isRunning || state.nodes[node].run != links[place]!.run
         guard !output.isOver, !state.nodes[node].hangs else { return output }
-        // Outside of the link while the node works: its queue is read in order, and shortened once.
+        // The requests are moved out of the link and back, so that the array is not copied.
         var requests: [(request: Request, due: Int64)] = []
         swap(&requests, &links[place]!.requests)
         var answered = 0
@@ -191,10 +191,10 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
             state.changes += 1
             switch requests[answered].request {
             case .shakeHands:
-                output.handshake = state.nodes[node].handshake(now, index: node, keepsKeys: shared.keepsKeys)
+                output.handshake = state.nodes[node].handshake(at: now, index: node, keepsKeys: shared.keepsKeys)
             case .command(let command, _) where command.operation == .ask(.identity):
                 output.answers.append(
-                    .identity(state.nodes[node].handshake(now, index: node, keepsKeys: shared.keepsKeys)))
+                    .identity(state.nodes[node].handshake(at: now, index: node, keepsKeys: shared.keepsKeys)))
             case .command(let command, let key):
                 var published: [(message: Channel.Message, name: [UInt8])] = []
                 let answer = state.nodes[node].execute(command, on: key, at: now, client: client) {
@@ -242,7 +242,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         link.handler(.closed(reason: "the node closed the connection", kind: .unreachable))
     }
 
-    /// A message that somebody published; from any thread.
+    /// Delivers a published message. Any thread may call it.
     private func deliver(_ push: Push, from node: Int) {
         loop.perform { [weak self] in
             guard let self, let link = self.links[self.index(node, kind: .subscriptions)], link.isOpen else { return }

@@ -23,9 +23,9 @@ internal import RedlockPlatform
 public final class InMemoryNodes: Sendable {
     struct Node: Sendable {
         var stored = StoredKeys()
-        /// The numbers of the keys in `stored`.
+        /// The indices of the keys in `stored`.
         var resources: [ResourceKey: Int] = [:]
-        var free: [Int] = []
+        var freeIndices: [Int] = []
         var isRunning = true
         var hangs = false
         var delay: Int64 = 0
@@ -80,7 +80,7 @@ public final class InMemoryNodes: Sendable {
     }
 }
 
-// MARK: - Looking
+// MARK: - Inspecting
 
 extension InMemoryNodes {
     /// What each node stores under a key; nil for nothing. The key is `Redlock.Configuration.keyPrefix` and the resource's name.
@@ -169,7 +169,7 @@ extension InMemoryNodes {
 // MARK: - Changing keys
 
 extension InMemoryNodes {
-    /// Deletes a key on all nodes, as somebody with `redis-cli` might. The holder learns of it with its next extension.
+    /// Deletes a key on all nodes, as somebody with `redis-cli` might. The holder learns of it with its next renewal.
     public func takeAway(_ key: some ResourceConvertible) {
         let key = key.lockResource
         change { state, _ in
@@ -221,7 +221,7 @@ extension InMemoryNodes.Node {
     fileprivate mutating func delete(_ key: ResourceKey) {
         guard let resource = resources[key] else { return }
         stored.forget(resource)
-        tidy(resource, key: key)
+        removeIfUnused(resource, key: key)
     }
 
     fileprivate mutating func occupy(
@@ -251,7 +251,7 @@ extension InMemoryNode {
 
     /// The number of links that are subscribed to the channel of a key.
     package func subscribers(to key: Resource) -> Int {
-        read { $0.subscribers[Channel.name(of: key.bytes)]?.count { $0.links != nil } ?? 0 }
+        read { $0.subscriberCount(of: key.bytes) }
     }
 
     /// The number of requests in the wait queue of a key. Entries that have ended do not count, although the node may still store them.
@@ -264,10 +264,10 @@ extension InMemoryNode {
         }
     }
 
-    /// The fencing token of a key; nil if there is none.
+    /// The fencing counter of a key; nil if there is none.
     package func fencingCounter(of key: Resource) -> Int64? {
         read { node in
-            node.resources[ResourceKey(bytes: key.bytes)].map { node.stored.numbers[$0] }.flatMap { $0 > 0 ? $0 : nil }
+            node.resources[ResourceKey(bytes: key.bytes)].map { node.stored.counters[$0] }.flatMap { $0 > 0 ? $0 : nil }
         }
     }
 
@@ -306,14 +306,14 @@ public struct InMemoryNode: Sendable {
 
     /// Starts a server that was stopped; does nothing if it runs.
     public func start() {
-        nodes.change(index) { [nodes] node, now in
-            if !node.isRunning { node.begin(now, keepsKeys: nodes.keepsKeys) }
+        nodes.change(index) { [nodes] node, _ in
+            if !node.isRunning { node.start(keepsKeys: nodes.keepsKeys) }
         }
     }
 
     /// Stops the server and starts it again.
     public func restart() {
-        nodes.change(index) { [nodes] node, now in node.begin(now, keepsKeys: nodes.keepsKeys) }
+        nodes.change(index) { [nodes] node, _ in node.start(keepsKeys: nodes.keepsKeys) }
     }
 
     /// Makes the server hang: it accepts connections and commands, and answers nothing until ``resume()``.
@@ -367,7 +367,7 @@ extension InMemoryNodes {
         change { state, now in body(&state.nodes[index], now) }
     }
 
-    /// Changes the nodes, and has all links look at them.
+    /// Changes the nodes, and notifies all links.
     private func change(_ body: (inout State, Moment) -> Void) {
         let now = self.now
         let links = state.withLock { state in
@@ -388,7 +388,7 @@ extension InMemoryNodes.Node {
         stored.live(resource, at: now.wall + clockLead)
     }
 
-    mutating func begin(_ now: InMemoryNodes.Moment, keepsKeys: Bool) {
+    mutating func start(keepsKeys: Bool) {
         run += 1
         isRunning = true
         hangs = false
@@ -400,10 +400,10 @@ extension InMemoryNodes.Node {
     mutating func forgetAll() {
         stored = stored.emptied()
         resources = [:]
-        free = []
+        freeIndices = []
     }
 
-    func handshake(_ now: InMemoryNodes.Moment, index: Int, keepsKeys: Bool) -> Handshake {
+    func handshake(at now: InMemoryNodes.Moment, index: Int, keepsKeys: Bool) -> Handshake {
         let name = "memory-\(index + 1)"
         let clock = Nanoseconds(now.wall + clockLead)
         var facts = NodeFacts(
@@ -432,12 +432,11 @@ extension InMemoryNodes.Node {
         }
         guard command.mode == .several else {
             let resource = resource(of: key)
-            let counts = !subscribers.isEmpty && command.verb == nil
-            let listening = counts ? listening(to: command.key) : 0
+            let listening = command.verb == nil ? subscriberCount(of: command.key) : 0
             let answer = stored.execute(command, on: resource, origin: origin, subscribers: listening, at: reading)
                 .answer
             if !subscribers.isEmpty { for (_, message) in stored.published { publish(message, command.key) } }
-            tidy(resource, key: key)
+            removeIfUnused(resource, key: key)
             return answer
         }
         let names = command.names
@@ -445,12 +444,12 @@ extension InMemoryNodes.Node {
         let answer = stored.execute(command, on: resources, origin: origin, at: reading).answer
         for (name, resource) in zip(names, resources) {
             for (about, message) in stored.published where about == resource { publish(message, name) }
-            tidy(resource, key: ResourceKey(bytes: name))
+            removeIfUnused(resource, key: ResourceKey(bytes: name))
         }
         return answer
     }
 
-    private func listening(to key: [UInt8]) -> Int {
+    fileprivate func subscriberCount(of key: [UInt8]) -> Int {
         subscribers[Channel.name(of: key)]?.count { $0.links != nil } ?? 0
     }
 
@@ -465,18 +464,18 @@ extension InMemoryNodes.Node {
 
     private mutating func resource(of key: ResourceKey) -> Int {
         if let resource = resources[key] { return resource }
-        let resource = free.popLast() ?? stored.addResource()
+        let resource = freeIndices.popLast() ?? stored.addResource()
         resources[key] = resource
         return resource
     }
 
-    /// A resource without key, number and wait queue is forgotten.
-    mutating func tidy(_ resource: Int, key: ResourceKey) {
-        guard stored.keys[resource] == nil, stored.numbers[resource] == 0, stored.queues[resource].entries.isEmpty
+    /// Frees the index of a resource that has no key, fencing counter or wait queue.
+    mutating func removeIfUnused(_ resource: Int, key: ResourceKey) {
+        guard stored.keys[resource] == nil, stored.counters[resource] == 0, stored.queues[resource].entries.isEmpty
         else {
             return
         }
         resources[key] = nil
-        free.append(resource)
+        freeIndices.append(resource)
     }
 }

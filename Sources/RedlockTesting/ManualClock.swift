@@ -16,7 +16,7 @@ package import RedlockIO
 /// The times in leases and events count on this clock; `Lease.remaining` and `Lease.isValid` go by it. `Task.sleep` does not.
 public final class ManualClock: Sendable {
     package let time = ManualTime()
-    /// Nanoseconds of `time`.
+    /// The reading of `time` at which the clock stops, in nanoseconds.
     private let end: Int64
 
     /// Creates a clock that does not move until it is advanced. For schedules, it shows Tuesday, 2023-11-14, 22:30 UTC.
@@ -24,7 +24,7 @@ public final class ManualClock: Sendable {
         end = time.nanoseconds + Duration.longestInMemory.limitedNanoseconds
     }
 
-    /// Moves the clock on, from deadline to deadline: extensions, time-outs, retries and expiries on the way happen at their times.
+    /// Moves the clock on, from deadline to deadline: renewals, timeouts, retries and expiries on the way happen at their times.
     /// Returns when all of that is done. Tasks that it resumed may not have run yet.
     ///
     /// A call of `runOnSchedule` that has begun gets each of its runs and retries on the way. The clock stands still until the body has ended, but

@@ -68,7 +68,7 @@ private func examine(_ replies: [Reply]) {
         clock: [
             .init(sentAt: 1_796_094_000_000_000, roundTrip: .milliseconds(1), answer: Answer([replies[8]], to: .clock))
         ])
-    (answers.numbers, answers.locks) = (Array(replies[8..<10]), Array(replies[10..<15]))
+    (answers.counters, answers.locks) = (Array(replies[8..<10]), Array(replies[10..<15]))
     var expected = Expectations()
     expected.resources = [[1]]
     var parameters = Parameters(nodes: 2)

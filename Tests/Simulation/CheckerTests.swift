@@ -321,7 +321,7 @@ struct CheckerTests {
         story.schedule.options.fencedClients = 2
         story.schedule.options.resources = 2
         story.giveBack(0, story.hold(0, at: 100, until: 2_080, token: 5), at: 200)
-        story.add(.numberLost(node: 0, resource: resource, 5), at: 250)
+        story.add(.counterLost(node: 0, resource: resource, 5), at: 250)
         for (index, token) in tokens.enumerated() {
             let time = 300 + 100 * Int64(index)
             let reading = clock.map { WallClockReading(microseconds: $0, at: HistoryStory.instant(time)) }
@@ -335,7 +335,7 @@ struct CheckerTests {
 
     @Test("a lost fencing counter explains a lower token until a higher one is granted")
     func lostNumber() {
-        #expect(Self.loseNumber(then: 4).violations.map(\.violatedAssumption?.assumption) == [.numbers])
+        #expect(Self.loseNumber(then: 4).violations.map(\.violatedAssumption?.assumption) == [.fencingCounters])
         #expect(Self.loseNumber(then: 4, 6, 7).verdict == .inconclusive)
         #expect(Self.loseNumber(then: 6, 5).verdict == .violated, "no node has lost 6")
         #expect(Self.loseNumber(then: 3, 2).verdict == .violated, "no node has lost 3")
@@ -407,7 +407,7 @@ struct CheckerTests {
         story.jump(0, by: 10_000, at: 350)
         story.giveBack(1, second, at: 400)
         story.hold(0, at: 500, until: 2_480, on: [1, 2])
-        #expect(story.findings(at: 60_000).unexplainedGrants == 2)
+        #expect(story.findings(at: 60_000).grantsWithinAssumptions == 2)
     }
 
     // MARK: What clients may know

@@ -100,7 +100,7 @@ struct MemoryTests {
     func policies(policy: Fault.EvictionPolicy) {
         var node = Self.node()
         for victim in node.evictable(policy) { node.evict(victim, at: 1) }
-        #expect(node.numbers == (policy.evictsNumbers ? [0, 0] : [5, 5]))
+        #expect(node.counters == (policy.evictsCounters ? [0, 0] : [5, 5]))
         #expect(node.keys.allSatisfy { ($0 == nil) == (policy != .noEviction) })
     }
 

@@ -39,12 +39,12 @@ struct NodeTests {
         let deadline = Self.wallClock() + 5_000 * Self.millisecond
         func left(_ key: String) -> Bool { server.command("EXISTS", key) == .integer(1) }
         // A server may evict in the background instead of at once.
-        while left("a") != (node.keys[0] != nil) || left("{a}:fencing") != (node.numbers[0] > 0) {
+        while left("a") != (node.keys[0] != nil) || left("{a}:fencing") != (node.counters[0] > 0) {
             guard Self.wallClock() < deadline else { break }
             usleep(1_000)
         }
         #expect(left("a") == (node.keys[0] != nil))
-        #expect(left("{a}:fencing") == (node.numbers[0] > 0))
+        #expect(left("{a}:fencing") == (node.counters[0] > 0))
         #expect(String(describing: server.command("SET", "b", "token", "NX", "PX", "1000")).contains("OOM"))
     }
 }

@@ -201,8 +201,8 @@ struct ScheduleTests {
 
     @Test("an operator corrects a bad number only if it has been the same for a TTL")
     func correction() {
-        let (options, bad) = (SimulationOptions(), Schedule.badNumbers[0])
-        var fault = Fault(.nodeBadNumber, at: 0, nodes: [0]).with(amount: bad)
+        let (options, bad) = (SimulationOptions(), Schedule.badCounters[0])
+        var fault = Fault(.nodeBadCounter, at: 0, nodes: [0]).with(amount: bad)
         func correction(of number: Int64, also others: [Fault] = []) -> Int64? {
             fault.correction(on: 0, of: [number, 7, 7, 8, 0], among: [fault] + others, options: options)
         }
@@ -211,6 +211,6 @@ struct ScheduleTests {
         fault.duration = options.ttl
         #expect(correction(of: bad) == 8 && correction(of: bad - 1) == 8)
         #expect(correction(of: Limits.fencingProposal + 2) == nil, "a client may be raising it")
-        #expect(correction(of: bad, also: [Fault(.nodeBadNumber, at: 1, nodes: [0])]) == nil)
+        #expect(correction(of: bad, also: [Fault(.nodeBadCounter, at: 1, nodes: [0])]) == nil)
     }
 }

@@ -32,7 +32,7 @@ struct SimulationTests {
         #expect(
             tally.violated.isEmpty, "\(tally.violated.first.map { "seed \($0.schedule.seed): \($0.violation)" } ?? "")")
         // If a node forgets its numbers after its locks have expired, no lock is at fault.
-        #expect(tally.inconclusive.allSatisfy { $0.violation.violatedAssumption?.assumption == .numbers })
+        #expect(tally.inconclusive.allSatisfy { $0.violation.violatedAssumption?.assumption == .fencingCounters })
         #expect(!tally.isVacuous)
     }
 

@@ -1,4 +1,4 @@
-/// The algorithm's assumptions about the run in which it runs.
+/// The algorithm's assumptions about its environment.
 package enum Assumption: String, Hashable, Sendable, CaseIterable {
     /// A node keeps a key until it expires.
     case memory = "keys-kept"
@@ -9,7 +9,7 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
     case clockRates = "bounded-drift"
     case promptWrites = "no-pause-before-write"
     /// Nodes keep their fencing counters, or no client's wall clock is behind the lost ones.
-    case numbers = "fencing-counters-kept"
+    case fencingCounters = "fencing-counters-kept"
     case oneNodeList = "same-nodes"
     case reclaim = "reclaim-in-time"
     /// A client's boot clock goes on while its machine is stopped.
@@ -26,7 +26,7 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
             "A node's clock jumped forward, so keys expired early. Only a fencing token makes this harmless."
         case .clockRates: "Clock rates differed by more than the drift factor allows."
         case .promptWrites: "The holder was paused between its check and its write. Only a fencing token prevents this."
-        case .numbers: "Nodes lost their fencing counters, and a client's wall clock was behind the last token."
+        case .fencingCounters: "Nodes lost their fencing counters, and a client's wall clock was behind the last token."
         case .oneNodeList: "Clients used different servers for the same lock."
         case .reclaim:
             "Nodes lost the holder's key, and the holder did not restore it within the quarantine. A quarantine of the "
@@ -38,10 +38,10 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
     /// Whether a breach of the assumption can cause a failure of this oracle.
     package func canExplain(_ oracle: Oracle) -> Bool {
         switch oracle {
-        case .overlap, .quorumMargin, .permits: self != .promptWrites && self != .numbers
+        case .overlap, .quorumMargin, .permits: self != .promptWrites && self != .fencingCounters
         case .fencingOvertaken: self != .promptWrites
-        case .staleWrite: self != .numbers
-        case .fencingOrder, .outOfOrderWrite: self == .numbers || self == .oneNodeList
+        case .staleWrite: self != .fencingCounters
+        case .fencingOrder, .outOfOrderWrite: self == .fencingCounters || self == .oneNodeList
         // A holder that relied on a node that lost its data lacks its key too.
         case .clockWatch: self == .memory || self == .record
         case .limits, .quarantine, .fencingRange, .ownership, .repair, .ownerIDReuse, .resurrection, .answers,

@@ -57,7 +57,7 @@ extension Checker {
     mutating func recordClock(_ node: Int, clock: Clock, step: Int64) {
         measureAll()
         let hasKeys =
-            evidence == .sights || nodes[node].keys.indices.contains { nodes[node].live($0, at: now) != nil }
+            evidence == .probes || nodes[node].keys.indices.contains { nodes[node].live($0, at: now) != nil }
         // Without a key on the node, no key ends early.
         if step > 0, hasKeys { breach(.clockSteps) }
         // The end of a quarantine is recorded by this clock too.
@@ -69,7 +69,7 @@ extension Checker {
             // From now on, a reading may not show the jump. So it is not checked, however small this step is.
             nodes[node].jumpedAt = -Clock.never
         }
-        if step != 0 { doubt(node) }
+        if step != 0 { allowQuarantine(of: node) }
         nodes[node].clock = clock
         updateRates()
         defer { nodes[node].behind = max(nodes[node].behind - step, 0) }
@@ -84,22 +84,21 @@ extension Checker {
     mutating func checkLostKey(_ node: Int, cause: HistoryRecord.Cause) {
         switch cause {
         case .expired: break
-        case .restart where options.toleratesAmnesia: doubt(node)
+        case .restart where options.toleratesAmnesia: allowQuarantine(of: node)
         case .restart, .unseen:
-            doubt(node)
+            allowQuarantine(of: node)
             breach(.memory)
         }
     }
 
     // MARK: Fencing tokens
 
-    mutating func recordCounterLost(_ what: HistoryRecord.What, resource: Int, number: Int64?) {
-        guard case .numberLost(let node, _, _) = what else { return }
-        fencing.loseNumber(upTo: number ?? .max, of: resource, on: node, at: now)
+    mutating func recordCounterLost(_ counter: Int64?, of resource: Int, on node: Int) {
+        fencing.recordLoss(upTo: counter ?? .max, of: resource, on: node, at: now)
         checkLostCounters()
     }
 
-    /// Records a breach if lost numbers can do harm: if a client may propose a lower number by its clock. An attempt
+    /// Records a breach if lost counters can do harm: if a client may propose a lower token by its clock. An attempt
     /// under way may have read the clock up to a TTL ago.
     mutating func checkLostCounters() {
         guard options.fencedClients > 0, let lost = fencing.highestLostToken else { return }
@@ -112,6 +111,6 @@ extension Checker {
             let elapsed = clients[caller.client].clock.reading(at: now) - reading.at.nanoseconds
             lowest = min(lowest, reading.microseconds + elapsed / 1_000)
         }
-        if lowest <= lost + options.ttl / 1_000 { breach(.numbers) }
+        if lowest <= lost + options.ttl / 1_000 { breach(.fencingCounters) }
     }
 }

@@ -46,7 +46,7 @@ extension Checker {
             callers[caller].renewedAt = now
             if lastFaultAt > callers[caller].askedAt { countCheck(.retention) }
             checkExtension(caller, to: validUntil)
-            endCheck(caller, validUntil: validUntil)
+            confirmLease(of: caller, validUntil: validUntil)
             extendHold(callers[caller].hold, to: validUntil)
             checkMaximumHold(caller)
         case .notExtended(let caller, let isByNodes):
@@ -60,11 +60,11 @@ extension Checker {
             if !byMaximumHold { checkRetention(caller) }
             recordLoss(caller, validUntil: validUntil)
             if byMaximumHold {
-                checkEnd(caller, validUntil: validUntil)
+                checkLossByMaximumHold(caller, validUntil: validUntil)
             } else {
                 checkLoad(caller, failure: "lost a lease")
             }
-        case .validityReduced(let caller, let validUntil): doubt(caller, until: validUntil)
+        case .validityReduced(let caller, let validUntil): reduceValidity(of: caller, to: validUntil)
         case .releasing(let caller):
             let hold = callers[caller].hold
             callers[caller].wasValid = hold >= 0 && holders.all[hold].isOpen && holders.all[hold].end > now
@@ -147,8 +147,8 @@ extension Checker {
         let resource = callers[caller].resource
         // The attempt is over, unless it is for another caller of the process.
         let latest = Int(latestAttempt[client * options.resources + resource])
-        let isOthers = callers.contains { $0.client == client && $0.resource == resource && $0.phase == .waiting }
-        if latest >= 0, attempts[latest].hold < 0, !isOthers { endAttempt(latest) }
+        let hasOtherWaiter = callers.contains { $0.client == client && $0.resource == resource && $0.phase == .waiting }
+        if latest >= 0, attempts[latest].hold < 0, !hasOtherWaiter { endAttempt(latest) }
         recordDemandChange(resource)
     }
 
@@ -209,7 +209,7 @@ extension Checker {
         callers[caller].isLost = true
         findings.measurements.lostGrants.insert(callers[caller].hold)
         // The report of a loss may come before the report of the extension.
-        if evidence == .sights { extendHold(callers[caller].hold, to: validUntil) }
+        if evidence == .probes { extendHold(callers[caller].hold, to: validUntil) }
         closeHold(callers[caller].hold, reason: "lost")
     }
 

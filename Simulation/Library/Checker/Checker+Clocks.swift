@@ -5,7 +5,7 @@ import RedlockCore
 // A client with a lease reads the clock of each node once a second. If a node's clock is set forward and not back, the
 // client must notice it within a second and a round trip, provided that it could read the clock in all of this time:
 // the client, the node and the link between them were well. A fault of another node, client or link does not count. After
-// a fault that counts, the bound begins again, as long as the holder believes in its lease. A node that was
+// a fault that counts, the bound begins again, as long as the lease is held. A node that was
 // restarted since the attempt began is not checked here, because the quarantine covers it. Nor is a step that undoes another,
 // because both may fall between two readings.
 
@@ -52,8 +52,8 @@ extension Checker {
                 + "clocks were set forward, and \(gone.count) of \(view.count) nodes do not have its key")
     }
 
-    /// Checks that a client has quarantined a node for its clock or for a lost key. If a majority is quarantined, nobody gets a lock for
-    /// the recovery time.
+    /// Checks that a client had a reason to quarantine a node for its clock or for a lost key. If a majority is
+    /// quarantined, nobody gets a lock for the recovery time.
     mutating func checkSuspicion(of node: Int, by client: Int) {
         // Clocks that ran apart stay apart. The client sees it at its next prompt reading, however late that is.
         guard clients[client].stoppedAt == Clock.never,
@@ -155,22 +155,22 @@ extension Checker {
         links[link].readings.knownJump = jump
     }
 
-    /// Checks at each grant that a quorum has the key on clocks that the client has no reason to doubt.
+    /// Checks at each grant that a quorum has the key on clocks that the client has no reason to distrust.
     mutating func checkCountedVotes(_ index: Int) {
         let hold = holders.all[index]
         guard options.watchesClocks, evidence == .everything, hold.attempt >= 0 else { return }
         let attempt = attempts[Int(hold.attempt)]
         let view = clients[hold.client].view
-        var isDoubtful = false
+        var hasUntrustedVote = false
         let counted = view.filter { node in
             guard attempt.setOn.contains(node) else { return false }
             guard links[linkIndex(hold.client, node: node)].readings.knownJump > attempt.start,
                 (nodes[node].keys[hold.resource]?.setAt ?? 0) < nodes[node].jumpedAt
             else { return true }
-            isDoubtful = true
+            hasUntrustedVote = true
             return false
         }
-        guard isDoubtful else { return }
+        guard hasUntrustedVote else { return }
         countCheck(.clockWatch)
         let voters = NodeSet(counted)
         guard clients[hold.client].lists.contains(where: { $0.intersection(voters).count < $0.count / 2 + 1 }) else {

@@ -8,11 +8,12 @@ import RedlockCore
 extension Checker {
     /// The broken assumption that can explain a failure of this oracle now, for any lease; nil if there is none.
     ///
-    /// - Parameter isCounterLost: Whether lost fencing tokens explain this failure. This depends on the tokens, and not
+    /// - Parameter isCounterLost: Whether lost fencing counters explain this failure. This depends on the tokens, and not
     ///   on the time.
     func violatedAssumption(for oracle: Oracle, isCounterLost: Bool = false) -> Breach? {
         findings.breaches.first {
-            $0.assumption.canExplain(oracle) && ($0.assumption == .numbers ? isCounterLost : isInForce($0, since: now))
+            $0.assumption.canExplain(oracle)
+                && ($0.assumption == .fencingCounters ? isCounterLost : isInForce($0, since: now))
         }
     }
 
@@ -25,7 +26,7 @@ extension Checker {
         return findings.breaches.first { breach in
             guard breach.assumption.canExplain(oracle) else { return false }
             switch breach.assumption {
-            case .numbers: return isCounterLost
+            case .fencingCounters: return isCounterLost
             case .oneNodeList: return true
             case .promptWrites: return writes.delays[one] != nil
             case .reclaim: return holders.all[one].isExposed || holders.all[other].isExposed
@@ -90,11 +91,11 @@ extension Checker {
         case .memory, .clockSteps: short.subtracting(attempt.forgottenOn)
         case .reclaim: holders.all[index].isExposed ? short.intersection(attempt.forgottenOn) : NodeSet()
         case .record, .clockRates, .bootClocks: short
-        case .promptWrites, .numbers, .oneNodeList: NodeSet()
+        case .promptWrites, .fencingCounters, .oneNodeList: NodeSet()
         }
     }
 
-    /// Marks a lease that has a short key. Must be called before the key is set again, and at the end of the belief.
+    /// Marks a lease that has a short key. Must be called before the key is set again, and at the end of the lease.
     mutating func markIfTouched(_ index: Int, at moment: Int64) {
         markIfExposed(index, at: moment)
         guard !findings.breaches.isEmpty, holders.all[index].touchedBy == nil, showsKeys(of: index) else { return }
@@ -102,24 +103,24 @@ extension Checker {
         holders.all[index].touchedBy = cause?.assumption
     }
 
-    /// Counts a grant when its belief, or the run, is over: it was checked without a violated assumption if none has touched it.
-    mutating func countExplained(_ index: Int) {
+    /// Counts a grant as within the assumptions if no breach has touched it. Called when its lease or the run ends.
+    mutating func countGrant(_ index: Int) {
         guard !holders.all[index].isCounted else { return }
         holders.all[index].isCounted = true
         let hold = holders.all[index]
-        let isExcusable =
+        let isTouched =
             showsKeys(of: index)
             ? hold.touchedBy != nil || hasOtherLists
             : findings.breaches.contains {
                 $0.assumption.canExplain(.overlap) && isInForce($0, since: hold.grantedAt)
             }
-        if !isExcusable { findings.unexplainedGrants += 1 }
+        if !isTouched { findings.grantsWithinAssumptions += 1 }
     }
 
     // MARK: Time
 
     /// How long the effects of a broken assumption can last: one hold, three TTLs and a second.
-    private var violatedAssumptionLength: Int64 {
+    private var breachEffectLength: Int64 {
         options.hold + 3 * longestTTL + SimulationOptions.milliseconds(1_000)
     }
 
@@ -127,12 +128,12 @@ extension Checker {
     private func isInForce(_ breach: Breach, since moment: Int64) -> Bool {
         switch breach.assumption {
         case .oneNodeList: true
-        // A lost number can explain the failure of a token, and of nothing else: see `isLost`.
-        case .numbers: false
+        // A lost counter can explain the failure of a token, and of nothing else: see `isLost`.
+        case .fencingCounters: false
         case .clockRates where !clockRatesAgree: true
         case .bootClocks where clients.contains { $0.wall.isStopped }: true
         case .memory, .record, .clockSteps, .clockRates, .promptWrites, .reclaim, .bootClocks:
-            moment - breach.latest <= violatedAssumptionLength
+            moment - breach.latest <= breachEffectLength
         }
     }
 }

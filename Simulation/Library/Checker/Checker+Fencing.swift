@@ -11,7 +11,7 @@ struct FencingRecords: Sendable {
         let grantedAt: Int64
         /// When its attempt began.
         let began: Int64
-        /// The lowest number that its client can have proposed, according to the client's wall clock; zero if the
+        /// The lowest token that its client can have proposed, according to the client's wall clock; zero if the
         /// history does not show the clock.
         let leastProposal: Int64
         /// Whether a node has lost the token since the attempt began. Then a quorum may not know it.
@@ -20,7 +20,7 @@ struct FencingRecords: Sendable {
 
     /// The grants of each resource, oldest first.
     private(set) var grants: [[Grant]]
-    /// The latest loss of each resource's numbers: when, on which node, and the highest number that was ever lost.
+    /// The latest loss of each resource's counter: when, on which node, and the highest token that was ever lost.
     private var losses: [(at: Int64, node: Int, upTo: Int64)]
 
     init(resources: Int) {
@@ -31,15 +31,15 @@ struct FencingRecords: Sendable {
     /// The highest granted token that a node has lost; nil if there is none.
     var highestLostToken: Int64? { grants.lazy.joined().filter(\.isLost).map(\.token).max() }
 
-    /// The node that lost a number of the resource last.
+    /// The node that lost the counter of the resource last.
     func nodeThatLastLostCounter(of resource: Int) -> Int { losses[resource].node }
 
     func grant(of hold: Int, on resource: Int) -> Grant? { grants[resource].last { $0.hold == hold } }
 
-    /// Records that a node no longer knows any number of the resource up to this one.
-    mutating func loseNumber(upTo number: Int64, of resource: Int, on node: Int, at time: Int64) {
-        losses[resource] = (time, node, max(losses[resource].upTo, number))
-        for index in grants[resource].indices where grants[resource][index].token <= number {
+    /// Records that a node no longer knows any token of the resource up to this one.
+    mutating func recordLoss(upTo token: Int64, of resource: Int, on node: Int, at time: Int64) {
+        losses[resource] = (time, node, max(losses[resource].upTo, token))
+        for index in grants[resource].indices where grants[resource][index].token <= token {
             grants[resource][index].isLost = true
         }
     }
@@ -63,7 +63,7 @@ extension Checker {
         let hold = holders.all[index]
         guard hold.attempt >= 0 else { return callers[hold.caller].askedAt }
         let start = attempts[Int(hold.attempt)].start
-        return evidence == .everything ? start : max(callers[hold.caller].askedAt, start - Self.sightDelay)
+        return evidence == .everything ? start : max(callers[hold.caller].askedAt, start - Self.recordDelay)
     }
 
     /// Compares a new grant's token with all earlier tokens of the same resource.
@@ -100,7 +100,7 @@ extension Checker {
             }
             guard earlier.token >= token else { continue }
             let oracle = isOrdered ? Oracle.fencingOrder : .fencingOvertaken
-            let isCounterLost = isExcusable(grant, after: earlier)
+            let isCounterLost = lostCounterExplains(grant, after: earlier)
             violate(
                 oracle,
                 violatedAssumption: violatedAssumption(
@@ -119,12 +119,12 @@ extension Checker {
         }
     }
 
-    /// Whether lost numbers can explain that a grant's token is not above that of an earlier grant.
+    /// Whether lost counters can explain that a grant's token is not above that of an earlier grant.
     ///
     /// A node must have lost the earlier token: otherwise a node of every quorum knows it. And the client's clock must
     /// have been behind it, because a client proposes at least what its clock reads. A higher token that was granted
-    /// since and is not lost ends the violated assumption, because the later grant must be above that one too.
-    func isExcusable(_ grant: FencingRecords.Grant, after earlier: FencingRecords.Grant) -> Bool {
+    /// since and is not lost ends this explanation, because the later grant must be above that one too.
+    func lostCounterExplains(_ grant: FencingRecords.Grant, after earlier: FencingRecords.Grant) -> Bool {
         earlier.isLost && grant.token <= earlier.token && grant.leastProposal <= earlier.token
     }
 }

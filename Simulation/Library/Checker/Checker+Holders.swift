@@ -1,9 +1,9 @@
 import RedlockCore
 
-// Overlap, quorum margin and resurrection: the beliefs of holders, compared with the keys on the nodes.
+// Overlap, quorum margin and resurrection: the leases of holders, compared with the keys on the nodes.
 
-/// A lease and its holder's belief in it. The belief lasts from the grant until the release, the loss or the end of the
-/// lease, whichever is first.
+/// A lease as its holder sees it. It is *open* from the grant until the release, the loss or the end of validity,
+/// whichever is first.
 struct ObservedLease: Sendable {
     let caller: Int
     let client: Int
@@ -24,13 +24,13 @@ struct ObservedLease: Sendable {
     /// The end of validity in true time.
     var end: Int64
     var isOpen = true
-    /// Whether the belief ended because the validity ended, not because of the holder.
+    /// Whether the lease was closed by its expiry, and not by its holder.
     var hasLapsed = false
-    /// Whether the belief ended because of doubt. An extension by a quorum reopens it.
-    var isInDoubt = false
+    /// Whether the lease was closed because its client's wall clock jumped. An extension by a quorum reopens it.
+    var isUnconfirmed = false
     /// When the holder found the lease invalid; never if it did not.
     var foundInvalidAt = Clock.never
-    /// The nodes without the key at the last probe, for histories that show only looks.
+    /// The nodes without the key at the last probe, for histories that show only probes.
     var missedOn = NodeSet()
     /// Whether the grant is already counted as checked with or without a violated assumption.
     var isCounted = false
@@ -40,7 +40,7 @@ struct ObservedLease: Sendable {
     var isExposed = false
 }
 
-/// All leases, and those in which a holder believes now.
+/// All leases, and those that are open now.
 struct Holders: Sendable {
     var all: [ObservedLease] = []
     /// The open leases of each resource.
@@ -59,7 +59,7 @@ struct Holders: Sendable {
 }
 
 extension Checker {
-    /// Opens a lease: from now on the caller believes in it.
+    /// Opens a lease: from now on the caller holds the lock.
     mutating func openHold(
         _ caller: Int, resource: Int, attempt: Int32, validUntil: Instant, fencingToken: Int64?
     ) {
@@ -101,7 +101,7 @@ extension Checker {
         recordDemandChange(resource)
         trace(.hold, ofHold: index)
         measure(index, at: now)
-        checks.add(.beliefEnd, subject: index, at: end)
+        checks.add(.leaseEnd, subject: index, at: end)
     }
 
     /// Extends the end of a lease.
@@ -125,10 +125,10 @@ extension Checker {
         holders.all[index].hasLapsed = false
         holders.openLeases[hold.resource].append(index)
         checkOverlap(index, since: evidence == .everything ? now : before.end)
-        checks.add(.beliefEnd, subject: index, at: hold.end)
+        checks.add(.leaseEnd, subject: index, at: hold.end)
     }
 
-    /// Reopens a belief that was closed.
+    /// Reopens a lease that was closed.
     mutating func reopen(_ index: Int) {
         let hold = holders.all[index]
         holders.all[index].isOpen = true
@@ -137,7 +137,7 @@ extension Checker {
         checkOverlap(index, since: now)
         recordDemandChange(hold.resource)
         trace(.hold, ofHold: index)
-        checks.add(.beliefEnd, subject: index, at: max(holders.all[index].end, now))
+        checks.add(.leaseEnd, subject: index, at: max(holders.all[index].end, now))
     }
 
     /// Computes the end anew after a change of the lease or of the holder's clock.
@@ -146,15 +146,15 @@ extension Checker {
         guard hold.isOpen || hold.hasLapsed else { return }
         holders.all[index].end = trueTime(of: hold.validUntil, client: hold.client)
         if hold.isOpen, holders.all[index].end < hold.end {
-            checks.add(.beliefEnd, subject: index, at: max(holders.all[index].end, now))
+            checks.add(.leaseEnd, subject: index, at: max(holders.all[index].end, now))
         }
         trace(.hold, ofHold: index)
     }
 
-    mutating func beliefMayEnd(_ index: Int) {
+    mutating func closeIfExpired(_ index: Int) {
         guard holders.all[index].isOpen else { return }
         guard holders.all[index].end <= now else {
-            return checks.add(.beliefEnd, subject: index, at: holders.all[index].end)
+            return checks.add(.leaseEnd, subject: index, at: holders.all[index].end)
         }
         mark(.keyExpired)
         close(index, at: holders.all[index].end, reason: "expired")
@@ -169,7 +169,7 @@ extension Checker {
 
     private mutating func close(_ index: Int, at moment: Int64, reason: String) {
         measure(index, at: min(moment, holders.all[index].end - 1))
-        countExplained(index)
+        countGrant(index)
         measureEnd(ofHold: index, at: moment)
         holders.all[index].isOpen = false
         let resource = holders.all[index].resource
@@ -179,7 +179,7 @@ extension Checker {
         trace(.holdEnd, ofHold: index, text: reason)
     }
 
-    /// Compares a belief with all others since a moment.
+    /// Compares a lease with all others since a moment.
     private mutating func checkOverlap(_ index: Int, since: Int64) {
         let hold = holders.all[index]
         if options.use(of: hold.resource) == .permits { return countPermits(index) }
@@ -189,16 +189,16 @@ extension Checker {
             for other in holders.all.indices
             where other != index && holders.all[other].resource == hold.resource && holders.all[other].grantedAt > since
             {
-                reportOverlap(other, index: index)
+                reportOverlap(of: index, with: other)
             }
         }
         for other in holders.openLeases[hold.resource] where other != index && holders.all[other].end > now {
-            reportOverlap(other, index: index)
+            reportOverlap(of: index, with: other)
             measure(other, at: now)
         }
     }
 
-    private mutating func reportOverlap(_ other: Int, index: Int) {
+    private mutating func reportOverlap(of index: Int, with other: Int) {
         // Readers hold beside each other.
         guard holders.all[index].mode != .shared || holders.all[other].mode != .shared else { return }
         let names = holders.all[index].names
@@ -212,18 +212,17 @@ extension Checker {
             .overlap, violatedAssumption: violatedAssumption,
             message:
                 "\(name(ofHold: index)) was granted lock \(resource) while the lease of \(name(ofHold: other)) was valid until \(end)"
-                + doubleVoters(other, index: index))
+                + doubleVoters(of: other, and: index))
     }
 }
 
 // MARK: - Margin
 
 extension Checker {
-    /// Counts the nodes from which another client could get the lock at this moment, while the holder believes in its
-    /// lease.
+    /// Counts the nodes from which another client could get the lock at this moment, while the lease is open.
     ///
     /// A missing key stays missing until something changes a node. It is therefore enough to measure just before each
-    /// such change, and at the end of the belief.
+    /// such change, and at the end of the lease.
     mutating func measure(_ index: Int, at moment: Int64) {
         guard evidence == .everything, isPlain(holders.all[index].resource) else { return }
         let hold = holders.all[index]
@@ -263,9 +262,9 @@ extension Checker {
         }
     }
 
-    /// Checks a look at a node's keys, for histories that show only looks. It counts for each holder that believed in
-    /// its lease during the whole look.
-    mutating func recordLook(_ node: Int, since: Int64) {
+    /// Checks a probe of a node's keys, for histories that show only probes. It counts for each lease that was open
+    /// during the whole probe.
+    mutating func recordProbe(_ node: Int, since: Int64) {
         // A node that is quarantined gives nobody its vote.
         let isInQuarantine =
             nodes[node].forgotAt <= now && now < nodes[node].forgotAt + options.recoveryLength

@@ -42,7 +42,7 @@ extension Checker {
 
     /// Checks the owner ID of an acquire. After the release of an owner ID was sent to a node, the same owner ID must not be sent
     /// there again in an acquire. No other process may use the owner ID.
-    mutating func checkToken(_ attempt: Int32, client: Int, node: Int) {
+    mutating func checkOwnerID(_ attempt: Int32, client: Int, node: Int) {
         countCheck(.ownerIDReuse)
         let record = attempts[Int(attempt)]
         guard record.client != client || record.life != clients[client].life || record.releasedOn.contains(node) else {
@@ -54,8 +54,8 @@ extension Checker {
 
     // MARK: Repairs
 
-    /// Checks a repair. It is allowed only for a lease in which its holder believes and that a quorum confirmed last.
-    /// Its key must not outlive the other keys of the lease. A reclaim is part of a renewal, and needs only the belief.
+    /// Checks a repair. It is allowed only for a lease that is open and that a quorum confirmed last.
+    /// Its key must not outlive the other keys of the lease. A reclaim is part of a renewal, and needs only an open lease.
     mutating func checkRepair(_ operation: Command.Operation, of index: Int, on node: Int) {
         let attempt = attempts[index]
         switch operation {
@@ -66,7 +66,7 @@ extension Checker {
             countCheck(.repair)
             let isReclaim =
                 now < links[linkIndex(attempt.client, node: node)].mayWaitUntil
-                || evidence == .sights && nodes[node].faults.last > attempt.start
+                || evidence == .probes && nodes[node].faults.last > attempt.start
             if !isReclaim, attempt.hold >= 0, callers[holders.all[attempt.hold].caller].hold == attempt.hold,
                 callers[holders.all[attempt.hold].caller].isFailing
             {

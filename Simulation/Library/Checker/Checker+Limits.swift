@@ -25,7 +25,7 @@ extension Checker {
     }
 
     /// Checks a loss by maximum hold: the request must have one, and the lease must end with it.
-    mutating func checkEnd(_ caller: Int, validUntil: Instant) {
+    mutating func checkLossByMaximumHold(_ caller: Int, validUntil: Instant) {
         guard evidence == .everything, let began = began(caller) else { return }
         countCheck(.limits)
         let name = name(attempt(of: caller))
@@ -33,7 +33,7 @@ extension Checker {
             return violate(.limits, message: "\(name) lost its lease by a maximum hold that it had not asked for")
         }
         let early = began + maximum - validUntil
-        // The attempt may begin before a connection is there and the command is sent. Doubt makes the attempt older,
+        // The attempt may begin before a connection is there and the command is sent. A clock jump makes the attempt older,
         // too.
         guard early > Nanoseconds(options.nodeTimeout + options.connectTimeout),
             clients[callers[caller].client].shownStop == nil, faults.allSatisfy({ $0.kind != .clientClockJump })
@@ -57,7 +57,7 @@ extension Checker {
         guard evidence == .everything, hold >= 0 else { return }
         countCheck(.limits)
         let before = holders.all[hold]
-        guard validUntil < before.validUntil, !before.isInDoubt else { return }
+        guard validUntil < before.validUntil, !before.isUnconfirmed else { return }
         violate(
             .limits,
             message: "\(name(ofHold: hold)) was told that it was extended, until "
@@ -65,10 +65,10 @@ extension Checker {
     }
 }
 
-// MARK: - Doubt
+// MARK: - Jumps of a client's wall clock
 
 // If a client's wall clock gains on its boot clock, time may have passed that the boot clock did not count. A lease
-// that would be over in this case must not be believed until a quorum has extended it.
+// that would be over in this case must not be relied on until a quorum has extended it.
 
 extension Checker {
     /// Finds, when the client's process acts, the open leases that are over if the gain since its last turn is time
@@ -106,7 +106,7 @@ extension Checker {
 
     /// Records that a holder learned that its lease is valid until this instant at most, or not at all, until it is
     /// extended.
-    mutating func doubt(_ caller: Int, until validUntil: Instant) {
+    mutating func reduceValidity(of caller: Int, to validUntil: Instant) {
         let hold = callers[caller].hold
         guard callers[caller].phase == .held, !callers[caller].isLost, hold >= 0 else { return }
         guard validUntil <= clientTime(callers[caller].client) else {
@@ -115,14 +115,14 @@ extension Checker {
         }
         guard holders.all[hold].isOpen else { return }
         closeHold(hold, reason: "shortened after a clock jump")
-        holders.all[hold].isInDoubt = true
+        holders.all[hold].isUnconfirmed = true
     }
 
-    /// Records that a quorum has extended the lease in doubt, so it was held all the time.
-    mutating func endCheck(_ caller: Int, validUntil: Instant) {
+    /// Records that a quorum has extended an unconfirmed lease, so it was held all the time.
+    mutating func confirmLease(of caller: Int, validUntil: Instant) {
         let hold = callers[caller].hold
-        guard hold >= 0, holders.all[hold].isInDoubt else { return }
-        holders.all[hold].isInDoubt = false
+        guard hold >= 0, holders.all[hold].isUnconfirmed else { return }
+        holders.all[hold].isUnconfirmed = false
         holders.all[hold].validUntil = max(holders.all[hold].validUntil, validUntil)
         reopen(hold)
     }

@@ -1,6 +1,7 @@
 import RedlockCore
 
-// Restarts and failovers: when a node that has lost data may grant, and the two promises that the quarantine must not cost.
+// Restarts and failovers: when a node that has lost data may grant, and that the quarantine neither ends leases nor
+// lasts too long.
 //
 // The checker does not repeat the clients' rules. It knows when a node lost data, and it knows what the node then told them.
 
@@ -14,7 +15,7 @@ extension Checker {
 
     mutating func recordMet(_ client: Int, node: Int, handshake: Handshake, connection: UInt32) {
         let link = linkIndex(client, node: node)
-        let isFirstSight = links[link].metAt < clients[client].beganAt
+        let isFirstHandshake = links[link].metAt < clients[client].beganAt
         links[link].metAt = now
         if connection != 0 {
             links[link].connection = connection
@@ -30,8 +31,8 @@ extension Checker {
         if !isSettled || links[link].recordID.map({ $0 != record?.id }) == true {
             links[link].mayWaitUntil = now + options.longestQuarantine
         }
-        if links[link].recordID != nil, facts.record == nil, facts.incarnation == links[link].incarnation, !isFirstSight
-        {
+        let hasRecordVanished = links[link].recordID != nil && facts.record == nil
+        if hasRecordVanished, facts.incarnation == links[link].incarnation, !isFirstHandshake {
             links[link].vanishedAt = now
             links[link].vanishedOnClock = clientTime(client)
         }
@@ -82,12 +83,12 @@ extension Checker {
 
     /// Once the faults of a node have ended and a client has met it, it keeps new locks waiting for one quarantine at most.
     mutating func checkRecovery(of node: Int, for client: Int, until end: Int64) {
-        let scene = nodes[node]
-        guard findings.breaches.isEmpty, activeFaults == 0, scene.metAt > lastFaultAt else { return }
+        let metAt = nodes[node].metAt
+        guard findings.breaches.isEmpty, activeFaults == 0, metAt > lastFaultAt else { return }
         countCheck(.recovery)
         // A client that was still on a deposed primary knows of later locks, and starts the quarantine anew.
-        let latest = scene.metAt + options.longestQuarantine + SimulationOptions.confirmationLifetime
-        guard end > latest, clients[client].beganAt > scene.metAt else { return }
+        let latest = metAt + options.longestQuarantine + SimulationOptions.confirmationLifetime
+        guard end > latest, clients[client].beganAt > metAt else { return }
         violate(
             .recovery,
             message:
@@ -95,8 +96,9 @@ extension Checker {
         )
     }
 
-    /// A lease that renews itself is not lost to restarts and failovers, if its client is connected to the nodes in time. A
-    /// node that comes back with the key of an earlier holder is excepted, because no holder overwrites another's key.
+    /// A lease with automatic renewal is not lost to restarts and failovers, if its client is connected to the nodes in
+    /// time. A node that comes back with the key of an earlier holder is excepted, because no holder overwrites
+    /// another's key.
     mutating func checkRetention(_ caller: Int) {
         let client = callers[caller].client
         let index = callers[caller].hold

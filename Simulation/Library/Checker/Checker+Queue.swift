@@ -1,7 +1,7 @@
 import RedlockCore
 
-// What waiters are promised while nothing fails: they are served in order of arrival, a lock does not lie unused beside them, and of
-// the contenders for a free lock one wins.
+// The guarantees for waiters while nothing fails: they are served in order of arrival, a lock does not lie unused
+// beside them, and of the contenders for a free lock one wins.
 
 /// What the checker knows of the turns at one resource.
 struct Turns: Sendable {
@@ -76,8 +76,11 @@ extension Checker {
                         + Format.length(now - since))
             }
         }
-        let isGrant = callers[caller].phase == .held
-        turns[resource].idleSince = isIdle(resource) ? (isGrant ? nil : turns[resource].idleSince) ?? now : nil
+        if !isIdle(resource) {
+            turns[resource].idleSince = nil
+        } else if callers[caller].phase == .held || turns[resource].idleSince == nil {
+            turns[resource].idleSince = now
+        }
     }
 
     private func isIdle(_ resource: Int) -> Bool {

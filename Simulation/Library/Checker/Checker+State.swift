@@ -273,7 +273,7 @@ extension Checker {
             recordAttempt(number, client: client, resource: resource, ttl: ttl)
         case .met(let client, let node, let handshake, let connection):
             recordMet(client, node: node, handshake: handshake, connection: connection)
-        case .looked(let node, let since): recordLook(node, since: since)
+        case .probed(let node, let since): recordProbe(node, since: since)
         default: recordRare(what)
         }
     }
@@ -286,7 +286,7 @@ extension Checker {
             .strayAnswer,
             .unanswered:
             recordCaller(what)
-        case .attempt, .sent, .executed, .replied, .met, .looked: break
+        case .attempt, .sent, .executed, .replied, .met, .probed: break
         case .suspected(let client, let node): checkSuspicion(of: node, by: client)
         case .toldOfQuarantine(let client, let node, let end): checkRecovery(of: node, for: client, until: end)
         case .grantedByDeposed(let operation, let attempt, let node):
@@ -303,7 +303,7 @@ extension Checker {
             checkLostKey(node, cause: cause)
             if cause == .restart, options.toleratesAmnesia { recordDataLoss(of: node, asOf: now) }
         case .nodeStopped, .nodeServes, .nodePaused, .nodeIsReplica, .nodeForgot, .nodeClock: recordNode(what)
-        case .numberLost(_, let resource, let number): recordCounterLost(what, resource: resource, number: number)
+        case .counterLost(let node, let resource, let counter): recordCounterLost(counter, of: resource, on: node)
         case .clientBegan, .clientEnded, .clientClock, .clientPaused, .clientShutsDown: recordClient(what)
         case .turnBegan(let client, let last): recordTurn(client, last: last)
         case .turnEnded(let client): checkOverdue(client)
@@ -349,7 +349,7 @@ extension Checker {
         guard attempt >= 0 else { return }
         switch operation {
         case .verb(.acquire):
-            checkToken(attempt, client: client, node: node)
+            checkOwnerID(attempt, client: client, node: node)
             checkQuarantine(of: node, in: Int(attempt))
         case .verb(.release):
             // An operator's release does not end the attempt: its client does not know of it.
@@ -450,14 +450,14 @@ extension Checker {
             nodes[node].isReplica = isReplica
         case .nodeForgot(let node, let time):
             recordDataLoss(of: node, asOf: time)
-            doubt(node)
+            allowQuarantine(of: node)
         case .nodeClock(let node, let clock, let step): recordClock(node, clock: clock, step: step)
         default: break
         }
     }
 
-    /// Notes that clients may quarantine the node for this time, because of what they notice now or a TTL later.
-    mutating func doubt(_ node: Int) {
+    /// Notes that clients may quarantine the node for a while, because of what they notice now or a TTL later.
+    mutating func allowQuarantine(of node: Int) {
         let longest = clients.reduce(options.ttl) { max($0, $1.rules.recovery.count) }
         nodes[node].untrustedUntil = max(
             nodes[node].untrustedUntil, now + 4 * longest + SimulationOptions.milliseconds(2_000))
@@ -528,9 +528,9 @@ extension Checker {
         measureAll()
         lastFaultAt = now
         let fault = faults[index]
-        func update(_ scene: inout ObservedFaults) {
-            scene.last = now
-            if fault.duration > 0 { scene.active += isBeginning ? 1 : -1 }
+        func update(_ observed: inout ObservedFaults) {
+            observed.last = now
+            if fault.duration > 0 { observed.active += isBeginning ? 1 : -1 }
         }
         if fault.duration > 0 { activeFaults += isBeginning ? 1 : -1 }
         switch fault.kind.target {
@@ -540,7 +540,7 @@ extension Checker {
                 if isBeginning, let words = fault.kind.harm { nodes[node].harm = (now, words) }
                 switch fault.kind {
                 case .nodeErrors, .nodeMemory: nodes[node].erredAt = now
-                case .nodeFlush, .nodeEvict, .nodeClockRate, .nodeRestore, .nodeHandshake: doubt(node)
+                case .nodeFlush, .nodeEvict, .nodeClockRate, .nodeRestore, .nodeHandshake: allowQuarantine(of: node)
                 default: break
                 }
             }

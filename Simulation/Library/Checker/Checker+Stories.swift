@@ -1,10 +1,10 @@
 import RedlockCore
 
-// Why a promise was broken, in words: the faults of the nodes and clients that took part.
+// Why a guarantee was violated, in words: the faults of the nodes and clients that took part.
 
 extension Checker {
     /// A clause for each node that granted both leases, with the fault that made it do so.
-    func doubleVoters(_ other: Int, index: Int) -> String {
+    func doubleVoters(of other: Int, and index: Int) -> String {
         let first = holders.all[other]
         let second = holders.all[index]
         guard first.attempt >= 0, second.attempt >= 0 else { return "" }
@@ -13,7 +13,7 @@ extension Checker {
             .map { "; \(node: $0) \(harm(of: $0, since: earlier.start) ?? "granted both")" }.joined()
     }
 
-    /// The latest fault since a moment that can take the node's keys and numbers; nil if there is none.
+    /// The latest fault since a moment that can take the node's keys and counters; nil if there is none.
     private func harm(of node: Int, since moment: Int64) -> String? {
         nodes[node].harm.flatMap { $0.at > moment ? $0.words : nil }
     }
@@ -31,7 +31,7 @@ extension Checker {
         let writer = name(ofHold: grant)
         return "a write of \(writer) arrived after a later grant, to \(name(ofHold: latest)) at "
             + "\(seconds(holders.all[latest].grantedAt)); \(writer) had checked its lease at \(seconds(checkedAt))"
-            + (writes.delays[grant].map { ", and then \($0)" } ?? doubleVoters(grant, index: latest))
+            + (writes.delays[grant].map { ", and then \($0)" } ?? doubleVoters(of: grant, and: latest))
     }
 
     /// Why a write left its process late, or will arrive late.

@@ -1,6 +1,6 @@
 import RedlockCore
 
-// Locks that are more than one holder at a time. Their keys are not checked, but what clients are told is.
+// Readers and writers, permits, several names and minimum holds. Their keys are not checked, but what clients are told is.
 
 /// A minimum hold: nobody may get the resource for a time, though nobody holds it.
 struct ObservedMinimumHold: Sendable {
@@ -76,7 +76,7 @@ extension Checker {
         return options.use(of: resource) == .permits ? count < options.permits : count == 0
     }
 
-    /// Checks the number of holders that believe in a permit.
+    /// Checks the number of callers that hold a permit.
     mutating func countPermits(_ index: Int) {
         countCheck(.permits)
         let resource = holders.all[index].resource

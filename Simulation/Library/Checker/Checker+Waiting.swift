@@ -1,6 +1,6 @@
 import RedlockCore
 
-// Liveness, livelock, lost wake-ups, polling and order: the promises to callers that wait.
+// Liveness, livelock, lost wake-ups, polling and order: the guarantees for callers that wait.
 
 /// How long one resource has been wanted and free without any fault.
 struct Starvation: Sendable {
@@ -67,7 +67,7 @@ extension Checker {
 
     // MARK: Wake-ups
 
-    /// Checks wake-ups while a resource is wanted and nobody believes in a lease of it.
+    /// Checks wake-ups while a resource is wanted and nobody holds it.
     private mutating func checkWakeUp(_ resource: Int) {
         guard isPlain(resource), options.lyingQueues == 0 else { return }
         countCheck(.lostWakeUp)

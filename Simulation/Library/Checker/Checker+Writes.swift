@@ -65,7 +65,7 @@ extension Checker {
             violate(
                 .outOfOrderWrite,
                 violatedAssumption: violatedAssumption(
-                    for: .outOfOrderWrite, isCounterLost: isExcusable(latest, after: own)),
+                    for: .outOfOrderWrite, isCounterLost: lostCounterExplains(latest, after: own)),
                 message: lossStory(of: own, on: hold.resource)
                     + "the resource accepted a write of \(name(ofHold: writer)), granted at \(seconds(own.grantedAt)), after "
                     + "one of \(name(ofHold: latest.hold)), which asked for the lock only at \(seconds(latest.began))")

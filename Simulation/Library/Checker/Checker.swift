@@ -10,13 +10,13 @@ package struct Checker: Sendable {
     package enum Evidence: Sendable {
         /// Everything: what each node executed, and when.
         case everything
-        /// The reports of clients, the tokens on the wire, and looks at the nodes' keys. The history does not show the
-        /// order within a server or the state of connections, and a record may be late by ``sightDelay``.
-        case sights
+        /// The reports of clients, the owner IDs on the wire, and probes of the nodes' keys. The history does not show the
+        /// order within a server or the state of connections, and a record may be late by ``recordDelay``.
+        case probes
     }
 
-    /// The longest time from sending to seeing on a busy machine, in nanoseconds.
-    package static let sightDelay = SimulationOptions.milliseconds(100)
+    /// The longest time from an event to its record on a busy machine, in nanoseconds.
+    package static let recordDelay = SimulationOptions.milliseconds(100)
 
     let options: SimulationOptions
     let faults: [Fault]
@@ -110,11 +110,11 @@ package struct Checker: Sendable {
         now = end
         measureAll()
         for index in holders.open() {
-            countExplained(index)
+            countGrant(index)
             measureEnd(ofHold: index, at: end)
         }
         updateOutage()
-        // The run came to its end, so the promise of progress is kept.
+        // The run came to its end, so it has made progress.
         countCheck(.progress)
         guard judgesProgress else { return }
         for resource in waits.indices { tallyWait(resource) }
@@ -132,7 +132,7 @@ package struct Checker: Sendable {
         now = max(now, item.time)
         let subject = Int(item.subject)
         switch item.kind {
-        case .beliefEnd: beliefMayEnd(subject)
+        case .leaseEnd: closeIfExpired(subject)
         case .requestArrival: measureArrival()
         case .orphanCheck: checkOrphans(of: subject)
         case .clockCheck: item.number == 0 ? checkClockWatch(subject) : checkAnswered(subject)
@@ -153,8 +153,8 @@ package struct Findings: Sendable {
     package var measurements = Measurements()
     package var fencedGrants = 0
     /// Grants that were checked without a violated assumption. For overlap and margin: no broken assumption took one of its keys
-    /// before the end of the belief. For fenced grants: no lost number could have explained a token that is too low.
-    package var unexplainedGrants = 0
+    /// before the end of the lease. For fenced grants: no lost counter could have explained a token that is too low.
+    package var grantsWithinAssumptions = 0
     package var fencedGrantsWithinAssumptions = 0
     package var marks = Marks()
     package var isViolated = false
@@ -176,12 +176,12 @@ extension Checker {
 
     mutating func mark(_ mark: Mark) { findings.marks.insert(mark) }
 
-    /// Records a broken promise. For each oracle, the first with a violated assumption and the first without are kept.
+    /// Records a violation. For each oracle, the first with a violated assumption and the first without are kept.
     mutating func violate(_ oracle: Oracle, message: String) {
         violate(oracle, violatedAssumption: violatedAssumption(for: oracle), message: message)
     }
 
-    /// Records a broken promise that this broken assumption explains; nil if there is none.
+    /// Records a violation, and the broken assumption that explains it, if there is one.
     mutating func violate(_ oracle: Oracle, violatedAssumption: Breach?, message: String) {
         guard judges(oracle), !isKnown(oracle, isExplained: violatedAssumption != nil) else { return }
         keep(oracle, violatedAssumption: violatedAssumption, message: message, at: now)

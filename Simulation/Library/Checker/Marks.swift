@@ -37,7 +37,7 @@ package enum Mark: Int, Hashable, Sendable, CaseIterable {
     case lossByClockJump
     case outOfMemory
     case evicted
-    case inDoubt
+    case validityReduced
     case lossByMaximumHold
     case attemptsSpent
     case askedAgain
@@ -78,7 +78,7 @@ package enum Mark: Int, Hashable, Sendable, CaseIterable {
         case .lossByClockJump: "a loss because a node's clock was set forward"
         case .outOfMemory: "a node out of memory"
         case .evicted: "a key evicted"
-        case .inDoubt: "a lease shortened: the client's wall clock gained on its boot clock"
+        case .validityReduced: "a lease shortened: the client's wall clock gained on its boot clock"
         case .lossByMaximumHold: "a lease that ended by its maximum hold"
         case .attemptsSpent: "a refusal after the maximum of attempts"
         case .askedAgain: "a lease that was over before its body began, and was asked for again"

@@ -13,8 +13,8 @@ package struct Outcome: Sendable {
     package var commands = 0
     package var extensions = 0
     package var losses = 0
-    /// Losses of leases that extended themselves. They should have lasted until their release.
-    package var extendingLosses = 0
+    /// Losses of leases with automatic renewal. They should have lasted until their release.
+    package var renewingLosses = 0
     package var fencedGrants = 0
     package var events = 0
     /// In nanoseconds of virtual time.
@@ -27,7 +27,7 @@ package struct Outcome: Sendable {
     /// How often each oracle checked something, by its place in `Oracle.allCases`.
     package var checked = Array(repeating: 0, count: Oracle.allCases.count)
     /// Grants, and fenced grants, that were checked without a violated assumption in force: see ``Findings``.
-    package var unexplainedGrants = 0
+    package var grantsWithinAssumptions = 0
     package var fencedGrantsWithinAssumptions = 0
 
     package init() {}
@@ -40,7 +40,7 @@ package struct Outcome: Sendable {
         fencedGrants = findings.fencedGrants
         leastMargin = findings.leastMargin
         checked = findings.checked
-        unexplainedGrants = findings.unexplainedGrants
+        grantsWithinAssumptions = findings.grantsWithinAssumptions
         fencedGrantsWithinAssumptions = findings.fencedGrantsWithinAssumptions
         marks.formUnion(findings.marks)
     }

@@ -1,15 +1,15 @@
-/// The oracles that check a run. Each one checks one promise.
+/// The oracles that check a run. Each one checks one guarantee.
 package enum Oracle: String, Hashable, Sendable, CaseIterable {
-    /// Two holders of one resource believed in their leases at the same moment.
+    /// Two holders of one resource had valid leases at the same moment.
     case overlap
-    /// While a holder believed in its lease, a quorum of nodes was free for another client.
+    /// While a holder had a valid lease, a quorum of nodes was free for another client.
     case quorumMargin = "quorum-margin"
     /// A write of an earlier holder reached the resource after a later holder got the lock.
     case staleWrite = "stale-write"
     /// A fencing token was not higher than that of a grant made before this one was requested, or two grants had the
     /// same token.
     case fencingOrder = "fencing-order"
-    /// A fencing token is higher than clocks and raises can explain: a bad number was adopted.
+    /// A fencing token is higher than clocks and raises can explain: a bad counter was adopted.
     case fencingRange = "fencing-range"
     /// The same as `fencingOrder` for two grants that were requested at the same time. Only two simultaneous holders
     /// can cause it.
@@ -21,7 +21,7 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     /// A repair was sent for a lease that is not held or was not extended, or with a key that outlives the lease's
     /// other keys.
     case repair
-    /// A token was used for two attempts.
+    /// An owner ID was used for two attempts.
     case ownerIDReuse = "owner-id-reuse"
     /// A lease that had lapsed became valid again.
     case resurrection
@@ -81,9 +81,9 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     case canary
 
     /// The place of the oracle in `allCases`.
-    var index: Int { Int(Self.entries[self] ?? 0) }
+    var index: Int { Self.indices[self] ?? 0 }
 
-    private static let entries = Dictionary(uniqueKeysWithValues: allCases.enumerated().map { ($1, $0) })
+    private static let indices = Dictionary(uniqueKeysWithValues: allCases.enumerated().map { ($1, $0) })
 
     package var isLiveness: Bool {
         switch self {
@@ -95,7 +95,7 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     }
 }
 
-/// A broken promise.
+/// A violated guarantee.
 package struct Violation: Hashable, Sendable {
     package let oracle: Oracle
     package let at: Int64

@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// Assigns commands to attempts, for the history. Tokens are numbered by their first appearance.
+/// Assigns commands to attempts, for the history. Owner IDs are numbered by their first appearance.
 struct AttemptNumbers: Sendable {
     private let resources: Int
     /// The latest attempt of each client on each resource; -1 for none.

@@ -88,13 +88,13 @@ extension Clients {
             // The kernel keeps the message until the process runs.
             if processes[client].pauses > 0 { return }
             take(
-                network.connections[index].toClient.messages.popFirst()!.message, index: index, network: &network,
+                network.connections[index].toClient.messages.popFirst()!.message, over: index, network: &network,
                 timeline: &timeline)
         }
     }
 
     private mutating func take(
-        _ message: Connection.ToClient, index: Int, network: inout Network, timeline: inout Timeline
+        _ message: Connection.ToClient, over index: Int, network: inout Network, timeline: inout Timeline
     ) {
         let client = network.connections[index].client
         let node = network.connections[index].node
@@ -102,7 +102,6 @@ extension Clients {
         let nodeOfClient = network.connections[index].nodeOfClient
         switch message {
         case .connected(let handshake):
-            network.connections[index].readyAt = timeline.now
             if network.connections[index].role == .commands {
                 timeline.record(
                     .met(
@@ -145,7 +144,7 @@ extension Clients {
     private func popReplies(
         _ index: Int, network: inout Network, at now: Int64, into replies: inout [Connection.Reply]
     ) {
-        while network.connections[index].toClient.nextArrival ?? .max <= now,
+        while let arrival = network.connections[index].toClient.nextArrival, arrival <= now,
             case .reply(let reply) = network.connections[index].toClient.messages.first?.message
         {
             _ = network.connections[index].toClient.messages.popFirst()

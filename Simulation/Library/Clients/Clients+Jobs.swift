@@ -1,7 +1,7 @@
 import RedlockCore
 import RedlockJobs
 
-// Jobs, and work with a minimum hold. For a job, this is the shell of the library's `JobMachine`.
+// Jobs, and work with a minimum hold. For a job, this is the driver of the library's `JobMachine`.
 
 /// What a worker keeps while it holds the lock of a job.
 struct SimulatedJob: Sendable {
@@ -47,7 +47,7 @@ extension Clients {
     mutating func stepJob(_ worker: Int, network: inout Network, timeline: inout Timeline) {
         guard let job = workers[worker].job, let action = job.action else { return }
         let time = clientTime(workers[worker].client, at: timeline.now)
-        let isValid = !workers[worker].isLost && !workers[worker].isInDoubt && time < workers[worker].validUntil
+        let isValid = !workers[worker].isLost && !workers[worker].isUnconfirmed && time < workers[worker].validUntil
         guard isValid || workers[worker].hasWorked, job.retriesLeft > 0 else {
             return release(worker, network: &network, timeline: &timeline)
         }

@@ -23,7 +23,7 @@ extension Clients {
     private func hasOpenHold(_ client: Int, at time: Int64) -> Bool {
         let time = clientTime(client, at: time)
         return workers.contains {
-            $0.client == client && $0.phase == .held && !$0.isLost && !$0.isInDoubt && $0.validUntil > time
+            $0.client == client && $0.phase == .held && !$0.isLost && !$0.isUnconfirmed && $0.validUntil > time
         }
     }
 
@@ -76,9 +76,9 @@ extension Clients {
             processes[client].wallIsBehind += timeline.now - processes[client].stoppedAt
             handleClockChange(of: client, timeline: &timeline)
             if delay == 0 {
-                putWallRight(client, timeline: &timeline)
+                correctWallClock(client, timeline: &timeline)
             } else {
-                timeline.add(.wallPutRight, subject: client, at: timeline.now + delay)
+                timeline.add(.wallClockCorrected, subject: client, at: timeline.now + delay)
             }
         }
         resume(client, network: &network, timeline: &timeline)
@@ -89,7 +89,7 @@ extension Clients {
 
 extension Clients {
     /// Corrects the wall clock in one step, as time synchronisation does.
-    mutating func putWallRight(_ client: Int, timeline: inout Timeline) {
+    mutating func correctWallClock(_ client: Int, timeline: inout Timeline) {
         guard processes[client].wallIsBehind > 0, processes[client].stops == 0 else { return }
         processes[client].wall.jump(by: processes[client].wallIsBehind, at: timeline.now)
         processes[client].wallIsBehind = 0
@@ -97,13 +97,13 @@ extension Clients {
     }
 
     /// Sets the wall clock forward or back.
-    mutating func jump(_ client: Int, by amount: Int64, timeline: inout Timeline) {
+    mutating func stepClock(of client: Int, by amount: Int64, timeline: inout Timeline) {
         processes[client].wall.jump(by: amount, at: timeline.now)
         handleClockChange(of: client, timeline: &timeline)
     }
 
     /// Sets the rate of both clocks, in parts per billion off true time.
-    mutating func setRate(_ client: Int, rate: Int64, timeline: inout Timeline) {
+    mutating func setRate(of client: Int, to rate: Int64, timeline: inout Timeline) {
         processes[client].clock.setRate(rate, at: timeline.now)
         processes[client].wall.setRate(rate, at: timeline.now)
         handleClockChange(of: client, timeline: &timeline)
@@ -129,7 +129,7 @@ extension Clients {
         timeline.trace(.client, client: client, HistoryRecord.crashed)
     }
 
-    /// Shuts the coordinator down. It releases its locks, and answers all waiting callers.
+    /// Shuts the client down. It releases its locks, and answers all waiting callers.
     mutating func shutDown(_ client: Int, network: inout Network, timeline: inout Timeline) {
         guard !processes[client].isDown, !processes[client].isShuttingDown else { return }
         processes[client].isShuttingDown = true
@@ -138,9 +138,9 @@ extension Clients {
         if processes[client].pauses == 0 { feed(.shutdown, to: client, network: &network, timeline: &timeline) }
     }
 
-    /// Takes away the lock that the operator of this client has looked at, from the holder whom it had then.
+    /// Breaks the lock that this client's operator has inspected, by the owner ID that it had then.
     mutating func breakLock(_ client: Int, network: inout Network, timeline: inout Timeline) {
-        guard let (resource, ownerID) = processes[client].seen.take(), processes[client].isRunning else { return }
+        guard let (resource, ownerID) = processes[client].inspected.take(), processes[client].isRunning else { return }
         // The operator of the holder itself would stop the holder.
         let isOurs = workers.contains { worker in
             worker.client == client && worker.lock.flatMap { processes[client].engine.ownerID(of: $0) } == ownerID
@@ -192,7 +192,7 @@ extension Clients {
         restart(client, network: &network, timeline: &timeline)
     }
 
-    /// Replaces the process or its coordinator with a new one.
+    /// Starts a new client after a crash or a shutdown.
     mutating func restart(_ client: Int, network: inout Network, timeline: inout Timeline) {
         guard processes[client].isDown || processes[client].isShuttingDown else { return }
         if !processes[client].isDown {

@@ -1,6 +1,6 @@
 import RedlockCore
 
-// The shell of a simulated client. It does what Sources/Redlock/Driver does with sockets and Dispatch, but with
+// The driver of a simulated client. It does what Sources/Redlock/Driver does with sockets and Dispatch, but with
 // simulated connections and virtual time. Events go in, directives come out, and one timer is set for the engine's next
 // deadline.
 
@@ -112,7 +112,7 @@ extension Clients {
         setTimer(client, timeline: &timeline)
     }
 
-    mutating func timerFired(_ client: Int, number: UInt32, network: inout Network, timeline: inout Timeline) {
+    mutating func handleTimer(_ client: Int, number: UInt32, network: inout Network, timeline: inout Timeline) {
         guard number == processes[client].timerNumber, !processes[client].isDown else { return }
         guard processes[client].pauses == 0 else {
             processes[client].timerIsDue = true
@@ -148,7 +148,7 @@ extension Clients {
 // MARK: - Attempts
 
 extension Clients {
-    /// The number of a command's token; -1 for a command without one.
+    /// The attempt of a command's owner ID; -1 for a command without one.
     private mutating func attempt(of command: Command, client: Int, timeline: inout Timeline) -> Int32 {
         guard case .acquire(let milliseconds, _) = command.verb else {
             return command.key.isEmpty ? -1 : attempts.number(of: command.ownerID) ?? -1

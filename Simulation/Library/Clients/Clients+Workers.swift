@@ -35,7 +35,7 @@ extension Clients {
         let ttl = shorter ? max(usual / 2, options.shortestRequest) : usual
         let wait = workers[worker].random.below(options.wait + 1)
         let autoRenew = workers[worker].random.chance(perMille: options.autoRenewing)
-        let gaveUp = workers[worker].random.chance(perMille: options.cancelled)
+        let cancels = workers[worker].random.chance(perMille: options.cancelled)
         let patience = 1 + workers[worker].random.below(options.nodeTimeout * 2)
         var limits = RequestLimits()
         if options.maximumHolds > 0, workers[worker].random.chance(perMille: options.maximumHolds) {
@@ -49,7 +49,7 @@ extension Clients {
         request(
             worker, resource: resource, ttl: ttl, wait: wait, autoRenew: autoRenew, limits: limits, network: &network,
             timeline: &timeline)
-        if gaveUp, workers[worker].phase == .acquiring {
+        if cancels, workers[worker].phase == .acquiring {
             timeline.add(.cancel, subject: worker, number: workers[worker].requests, at: timeline.now + patience)
         }
     }
@@ -103,9 +103,8 @@ extension Clients {
         workers[worker].request = request
         workers[worker].phase = .acquiring
         workers[worker].requests &+= 1
-        workers[worker].since = timeline.now
         workers[worker].isLost = false
-        workers[worker].isInDoubt = false
+        workers[worker].isUnconfirmed = false
         workers[worker].hasBegun = false
         workers[worker].hasWorked = false
         workers[worker].isJob = use == .kept && terms.minimumHold == nil && !options.scripted
@@ -173,7 +172,7 @@ extension Clients {
     private mutating func mayBegin(_ worker: Int, network: inout Network, timeline: inout Timeline) -> Bool {
         workers[worker].hasBegun = true
         let time = clientTime(workers[worker].client, at: timeline.now)
-        guard workers[worker].isLost || workers[worker].isInDoubt || workers[worker].validUntil <= time else {
+        guard workers[worker].isLost || workers[worker].isUnconfirmed || workers[worker].validUntil <= time else {
             return true
         }
         workers[worker].asksAgainUntil = workers[worker].request?.deadline
@@ -215,7 +214,6 @@ extension Clients {
     mutating func think(_ worker: Int, beyond least: Int64 = 0, timeline: inout Timeline) {
         workers[worker].phase = .thinking
         workers[worker].lock = nil
-        workers[worker].since = timeline.now
         guard !options.scripted else { return }
         guard options.load == nil else { return awaitArrival(worker, timeline: &timeline) }
         plan(worker, in: least + 1 + workers[worker].random.below(max(options.think, 1)), timeline: &timeline)
@@ -236,9 +234,9 @@ extension Clients {
             recordExtensionAnswers(callers, timeline: &timeline)
             guard let worker = worker(of: lock, client: client), workers[worker].phase == .held else { return }
             workers[worker].validUntil = max(workers[worker].validUntil, validUntil)
-            workers[worker].isInDoubt = false
+            workers[worker].isUnconfirmed = false
             timeline.record(.extended(caller: worker, validUntil: validUntil))
-            tell(worker, "renewed", timeline: &timeline)
+            traceAnswer(worker, "renewed", timeline: &timeline)
         case .notExtended(let lock, let refusal, let callers):
             timeline.mark(.extensionFailed)
             recordExtensionAnswers(callers, timeline: &timeline)
@@ -249,21 +247,24 @@ extension Clients {
             }
             timeline.record(.notExtended(caller: worker, isByNodes: refusal.reason == .notExtended))
             recordPause(refusal.pause, client: client, timeline: &timeline)
-            tell(worker, "not renewed: \(refusal.reason.words)" + Format.pause(refusal.pause), timeline: &timeline)
+            traceAnswer(
+                worker, "not renewed: \(refusal.reason.words)" + Format.pause(refusal.pause), timeline: &timeline)
         case .atRisk(let lock, let risk):
             timeline.mark(.atRisk)
             recordPause(risk.pause, client: client, timeline: &timeline)
             if let worker = worker(of: lock, client: client) {
-                tell(worker, "at risk: \(risk.risk.words)" + Format.pause(risk.pause), timeline: &timeline)
+                traceAnswer(worker, "at risk: \(risk.risk.words)" + Format.pause(risk.pause), timeline: &timeline)
             }
         case .validityReduced(let lock, let validUntil):
             guard let worker = worker(of: lock, client: client) else { return }
-            doubt(worker, until: validUntil, timeline: &timeline)
+            reduceValidity(of: worker, to: validUntil, timeline: &timeline)
             let end = Format.seconds(time(of: validUntil, client: client))
-            tell(worker, "validity shortened to \(end)", timeline: &timeline)
+            traceAnswer(worker, "validity shortened to \(end)", timeline: &timeline)
         case .recovered(let lock, _):
             timeline.mark(.recovered)
-            if let worker = worker(of: lock, client: client) { tell(worker, "no longer at risk", timeline: &timeline) }
+            if let worker = worker(of: lock, client: client) {
+                traceAnswer(worker, "no longer at risk", timeline: &timeline)
+            }
         case .lost(let lock, let loss): handleLoss(lock, loss: loss, client: client, timeline: &timeline)
         case .released(let lock):
             guard let worker = worker(of: lock, client: client),
@@ -272,7 +273,7 @@ extension Clients {
                 return timeline.record(.strayAnswer(client: client, "told of a release that nobody asked for"))
             }
             timeline.record(.released(caller: worker))
-            tell(worker, "released", timeline: &timeline)
+            traceAnswer(worker, "released", timeline: &timeline)
             think(worker, timeline: &timeline)
         case .foundGone:
             if schedule.faults.isEmpty, options.nodeRates.isEmpty, options.clientRates.isEmpty,
@@ -301,18 +302,16 @@ extension Clients {
         if votes == options.nodes { timeline.mark(.allNodesGranted) }
         if grant.attempts > 1 { timeline.mark(.refusedThenGranted) }
         workers[worker].phase = .held
-        workers[worker].since = timeline.now
         workers[worker].validUntil = grant.validUntil
         workers[worker].holdUntil = timeline.now + workers[worker].random.within(options.load?.work ?? 1...options.hold)
         if isHealed(at: timeline.now) { countHealed(resource, timeline: &timeline) }
-        tell(worker, grant.fencingToken.map { "granted, token \($0)" } ?? "granted", timeline: &timeline)
+        traceAnswer(worker, grant.fencingToken.map { "granted, token \($0)" } ?? "granted", timeline: &timeline)
         workers[worker].grant = grantCount
         workers[worker].fencingToken = grant.fencingToken
         grantCount += 1
-        workers[worker].attempt = attempt(of: worker)
         timeline.record(
             .granted(
-                caller: worker, resource: resource, attempt: workers[worker].attempt, validUntil: grant.validUntil,
+                caller: worker, resource: resource, attempt: attempt(of: worker), validUntil: grant.validUntil,
                 fencingToken: grant.fencingToken, attempts: grant.attempts))
         workers[worker].job = workers[worker].isJob ? job(of: worker, at: timeline.now) : nil
         guard options.load == nil else { return plan(worker, in: 1, timeline: &timeline) }
@@ -354,7 +353,7 @@ extension Clients {
         if workers[worker].request?.maximumAttempts == refusal.attempts { timeline.mark(.attemptsSpent) }
         recordPause(refusal.pause, client: client, timeline: &timeline)
         let isFailure = [.unavailable, .expired, .denied].contains(refusal.reason)
-        tell(
+        traceAnswer(
             worker, "refused: \(refusal.reason.words)" + Format.pause(refusal.pause),
             as: isFailure ? .failure : .answer, timeline: &timeline)
         timeline.record(
@@ -381,20 +380,19 @@ extension Clients {
             timeline.outcome.firstLoss = TraceRecord(.loss, at: timeline.now, client: client, text: loss.reason.words)
         }
         if workers[worker].request?.autoRenew == true, loss.reason != .shutDown {
-            timeline.outcome.extendingLosses += 1
+            timeline.outcome.renewingLosses += 1
         }
         switch loss.reason {
-        case .notExtended: timeline.mark(.lossTold)
+        case .notExtended, .clockGained: timeline.mark(.lossTold)
         case .maximumHold:
             timeline.mark(.lossByMaximumHold)
         case .expired: timeline.mark(.lossByExpiry)
         case .taken, .notReclaimed: timeline.mark(.lossByTaken)
-        case .clockGained: timeline.mark(.lossTold)
         case .clockJumped, .keyGone: timeline.mark(.lossByClockJump)
         case .shutDown: timeline.mark(.shutdown)
         }
         recordPause(loss.pause, client: client, timeline: &timeline)
-        tell(worker, loss.reason.words + Format.pause(loss.pause), as: .loss, timeline: &timeline)
+        traceAnswer(worker, loss.reason.words + Format.pause(loss.pause), as: .loss, timeline: &timeline)
         workers[worker].isLost = true
         timeline.record(
             .lost(caller: worker, byMaximumHold: loss.reason == .maximumHold, validUntil: loss.validUntil))
@@ -423,12 +421,12 @@ extension Clients {
     }
 
     /// Tells the holder that its lease is valid until this instant at most, or not at all, until it is extended.
-    private mutating func doubt(_ worker: Int, until validUntil: Instant, timeline: inout Timeline) {
+    private mutating func reduceValidity(of worker: Int, to validUntil: Instant, timeline: inout Timeline) {
         guard workers[worker].phase == .held, !workers[worker].isLost else { return }
-        timeline.mark(.inDoubt)
+        timeline.mark(.validityReduced)
         timeline.record(.validityReduced(caller: worker, validUntil: validUntil))
         if validUntil <= clientTime(workers[worker].client, at: timeline.now) {
-            workers[worker].isInDoubt = true
+            workers[worker].isUnconfirmed = true
         } else {
             workers[worker].validUntil = min(workers[worker].validUntil, validUntil)
         }
@@ -459,7 +457,7 @@ extension Clients {
     }
 
     /// Adds an answer to the trace.
-    private func tell(
+    private func traceAnswer(
         _ worker: Int, _ text: @autoclosure () -> String, as kind: TraceRecord.Kind = .answer,
         timeline: inout Timeline
     ) {

@@ -27,8 +27,8 @@ extension Clients {
     mutating func checkAndWrite(_ worker: Int, in delay: Int64, timeline: inout Timeline) {
         let left = workers[worker].validUntil - clientTime(workers[worker].client, at: timeline.now)
         // A second margin, for a holder with a slow clock and for the time between check and sending.
-        let capacity = Self.writeTime + max(Self.writeTime, options.checkToWrite)
-        guard !workers[worker].isLost, !workers[worker].isInDoubt, left.count > capacity else {
+        let margin = Self.writeTime + max(Self.writeTime, options.checkToWrite)
+        guard !workers[worker].isLost, !workers[worker].isUnconfirmed, left.count > margin else {
             return timeline.mark(.writeRefusedByCheck)
         }
         workers[worker].writesPending.append(writes.count)
@@ -60,7 +60,7 @@ extension Clients {
     }
 
     /// Returns the write that reaches the resource now.
-    mutating func writeArrives(_ index: Int) -> PendingWrite {
+    mutating func completeWrite(_ index: Int) -> PendingWrite {
         let write = writes[index]
         workers[write.worker].writesPending.removeAll { $0 == index }
         return write

@@ -1,7 +1,7 @@
 import RedlockCore
 internal import RedlockNodeModel
 
-/// The client processes. Each has an engine of the library, a shell around it, and workers: tasks that lock and unlock.
+/// The client processes. Each has an engine of the library, a driver around it, and workers: tasks that lock and unlock.
 ///
 /// - This file: what the processes consist of, and what their tasks do when it is their time.
 /// - `Clients+Workers.swift`: what workers ask for, and what they do with the answers.
@@ -77,8 +77,7 @@ struct Clients {
     /// A new engine with the configuration that the client has at this time.
     func engine(of client: Int, at time: Int64) -> Engine {
         let nodes = view(of: client, at: time)
-        let view = nodes.count
-        var parameters = Parameters(nodes: view)
+        var parameters = Parameters(nodes: nodes.count)
         let lists = options.lists(of: client, at: time, mistake: mutant?.rollout)
         if lists.count > 1 { parameters.lists = lists.map { NodeSet($0.map { nodes.firstIndex(of: $0)! }) } }
         parameters.quarantines = options.toleratesAmnesia

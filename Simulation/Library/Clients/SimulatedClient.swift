@@ -8,7 +8,7 @@ struct SimulatedClient {
     /// How many faults pause it now.
     var pauses = 0
     var isDown = false
-    /// It was asked to shut down, and has no new coordinator yet.
+    /// It was asked to shut down, and has not been restarted yet.
     var isShuttingDown = false
     /// The number of restarts so far.
     var epoch = 0
@@ -25,7 +25,7 @@ struct SimulatedClient {
     /// The run's node numbers, in the order of the client's own list.
     var view: [Int]
     var engine: Engine
-    /// The random numbers of the engine, and of its shell.
+    /// The random numbers of the engine, and of its driver.
     var engineRandom: any RandomNumberGenerator
     var random: Randomness
 
@@ -36,8 +36,8 @@ struct SimulatedClient {
     var wallIsBehind: Int64 = 0
     /// The reading of its boot clock at the last call of its engine; nil before the first call.
     var lastTurn: Instant?
-    /// The lock that its operator has looked at: the resource, and the holder's owner ID.
-    var seen: (resource: Int, ownerID: OwnerID)?
+    /// The lock that its operator has inspected: the resource, and the holder's owner ID.
+    var inspected: (resource: Int, ownerID: OwnerID)?
     /// Whether one of its clocks was changed since the last call.
     var hasOtherClocks = false
 

@@ -28,8 +28,6 @@ struct Worker: Sendable {
     var requests: UInt32 = 0
     /// The number of its latest grant within the run; -1 before the first.
     var grant = -1
-    /// The attempt of that grant.
-    var attempt: Int32 = -1
     var fencingToken: Int64?
     /// When it plans to release.
     var holdUntil: Int64 = 0
@@ -37,14 +35,12 @@ struct Worker: Sendable {
     var validUntil = Instant(nanoseconds: 0)
     var isLost = false
     /// Time may have passed that its clock did not count. The lease is not valid until a quorum has extended it.
-    var isInDoubt = false
+    var isUnconfirmed = false
     /// Whether it checks the lease before it works, as `withLock` does; and whether it has done so for this lease.
     var hasBody = false
     var hasBegun = false
     /// Set if its lease was over before its work began: it asks again until this instant.
     var asksAgainUntil: Instant?
-    /// When its current phase began.
-    var since: Int64 = 0
     var releaseAsked: Int64 = 0
     /// The writes that it waits for, by their index.
     var writesPending: [Int] = []

@@ -6,12 +6,13 @@ internal import RedlockNodeModel
 extension Cluster {
     /// Executes a command that has arrived over a connection, and returns the answer.
     mutating func execute(
-        _ command: Command, attempt: Int32, index: Int, network: inout Network, timeline: inout Timeline
+        _ command: Command, attempt: Int32, over index: Int, network: inout Network, timeline: inout Timeline
     ) -> Answer {
         let node = network.connections[index].node
-        makeRoom(node, timeline: &timeline)
+        evictIfNeeded(node, timeline: &timeline)
         let store = nodes[node].store
-        var (answer, effect): (Answer, StoredKeys.Effect)
+        var answer: Answer
+        var effect: StoredKeys.Effect
         if let refusal = store.capabilities.refusal(of: command) {
             answer = refusal
             effect = .nothing
@@ -19,10 +20,11 @@ extension Cluster {
             // The release of another library neither knows the queue nor tells anybody.
             let isForeign = network.connections[index].client < options.foreignClients
             nodes[node].stored.hasQueues = store == .redis && !isForeign
+            var received = store.capabilities.received(command)
+            received = misplaceInQueue(received, on: node)
+            received = addOvertime(to: received, on: node)
             (answer, effect) = nodes[node].execute(
-                lasting(misplaced(store.capabilities.received(command), on: node), on: node), attempt: attempt,
-                connection: network.connections[index].serial,
-                at: timeline.now)
+                received, attempt: attempt, connection: network.connections[index].serial, at: timeline.now)
             answer = store.capabilities.reported(answer, to: command)
         }
         publish(from: index, network: &network, timeline: &timeline)
@@ -34,12 +36,13 @@ extension Cluster {
             timeline.mark(kind == .unknownScript ? .unknownScript : .errorReply)
         }
         record(
-            command, answer: answer, effect: effect, attempt: attempt, index: index, network: &network,
+            command, answer: answer, effect: effect, attempt: attempt, over: index, network: &network,
             timeline: &timeline)
         return answer
     }
 
-    private mutating func misplaced(_ command: Command, on node: Int) -> Command {
+    /// On a node with a lying queue, sometimes forgets the queues, or gives the command a wrong time of arrival.
+    private mutating func misplaceInQueue(_ command: Command, on node: Int) -> Command {
         guard node >= options.nodes - options.lyingQueues, let order = command.entry?.order, order != .last else {
             return command
         }
@@ -83,7 +86,7 @@ extension Cluster {
     // MARK: Records
 
     private func record(
-        _ command: Command, answer: Answer, effect: StoredKeys.Effect, attempt: Int32, index: Int,
+        _ command: Command, answer: Answer, effect: StoredKeys.Effect, attempt: Int32, over index: Int,
         network: inout Network, timeline: inout Timeline
     ) {
         let client = network.connections[index].client
@@ -189,9 +192,9 @@ extension Command {
     var words: String {
         switch verb {
         case .acquire(let milliseconds, .plain): "SET NX PX \(milliseconds)"
-        case .acquire(let milliseconds, .fenced(let number)): "SET NX PX \(milliseconds), fencing token \(number)"
+        case .acquire(let milliseconds, .fenced(let token)): "SET NX PX \(milliseconds), fencing token \(token)"
         case .acquire(let milliseconds, .contended): "contend \(milliseconds)"
-        case .raise(let number): "raise the fencing counter to \(number)"
+        case .raise(let token): "raise the fencing counter to \(token)"
         case .extend(let milliseconds): "extend \(milliseconds)"
         case .repair(let milliseconds): "repair \(milliseconds)"
         case .release(.nothing): "release"

@@ -34,7 +34,7 @@ extension Cluster {
 }
 
 extension SimulatedNode {
-    /// Another one after each restart. etcd names its cluster, which is the same then.
+    /// The server's name changes with each restart. etcd reports the name of its cluster, which stays the same.
     func name(as node: Int) -> String { "\(node).\(store == .etcd ? 0 : incarnation)" }
 
     func facts(as node: Int, at time: Int64) -> NodeFacts {

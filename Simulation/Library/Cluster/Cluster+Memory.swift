@@ -3,17 +3,17 @@ internal import RedlockNodeModel
 // A node at its `maxmemory`: evictions and refusals.
 
 extension Cluster {
-    /// Puts a shortage of memory in force. The node makes room at once, if it runs.
+    /// Puts a shortage of memory in force. The node evicts at once, if it runs.
     mutating func limitMemory(
         _ node: Int, shortage: (policy: Fault.EvictionPolicy, perMille: Int64), timeline: inout Timeline
     ) {
         nodes[node].shortages.append(shortage)
-        if nodes[node].power == .up, nodes[node].pauses == 0 { makeRoom(node, timeline: &timeline) }
+        if nodes[node].power == .up, nodes[node].pauses == 0 { evictIfNeeded(node, timeline: &timeline) }
     }
 
-    /// Makes room before a command, like Redis. If there is too little memory, keys are evicted by the policy until
+    /// Frees memory before a command, like Redis. If there is too little memory, keys are evicted by the policy until
     /// there is enough. If nothing is left to evict, a command that needs memory is refused.
-    mutating func makeRoom(_ node: Int, timeline: inout Timeline) {
+    mutating func evictIfNeeded(_ node: Int, timeline: inout Timeline) {
         nodes[node].stored.isOutOfMemory = false
         // A replica does not evict; its primary does.
         guard let (policy, perMille) = nodes[node].shortages.last, !nodes[node].stored.isReplica,
@@ -41,18 +41,18 @@ extension Cluster {
 }
 
 extension SimulatedNode {
-    /// The object of an eviction: a lock, the number of a resource, or the low-water mark of all numbers.
+    /// The object of an eviction: a lock, a fencing counter, or the low-water mark of all counters.
     enum Victim: Sendable {
         case key(Int)
-        case number(Int)
+        case counter(Int)
         case lowWaterMark
     }
 
     func evictable(_ policy: Fault.EvictionPolicy) -> [Victim] {
         guard policy != .noEviction else { return [] }
         var victims: [Victim] = keys.indices.filter { key($0) != nil }.map { .key($0) }
-        guard policy.evictsNumbers else { return victims }
-        victims += numbers.indices.filter { numbers[$0] > 0 }.map { .number($0) }
+        guard policy.evictsCounters else { return victims }
+        victims += counters.indices.filter { counters[$0] > 0 }.map { .counter($0) }
         if stored.lowWaterMark > 0 { victims.append(.lowWaterMark) }
         return victims
     }
@@ -65,7 +65,7 @@ extension SimulatedNode {
     mutating func evict(_ victim: Victim, at time: Int64) {
         switch victim {
         case .key(let resource): change(at: time) { $0.forget(resource) }
-        case .number(let resource): change(at: time) { $0.forgetCounter(resource) }
+        case .counter(let resource): change(at: time) { $0.forgetCounter(resource) }
         case .lowWaterMark: change(at: time) { $0.forgetLowWaterMark() }
         }
     }

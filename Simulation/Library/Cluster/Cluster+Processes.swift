@@ -137,7 +137,8 @@ extension Cluster {
     }
 
     /// Changes the persistence. A log that is switched on contains all keys once it is written.
-    mutating func setPersistence(_ node: Int, persistence: SimulationOptions.Persistence, timeline: inout Timeline) {
+    mutating func setPersistence(of node: Int, to persistence: SimulationOptions.Persistence, timeline: inout Timeline)
+    {
         guard nodes[node].store == .redis else { return }
         let before = nodes[node].persistence
         nodes[node].persistence = persistence
@@ -160,7 +161,7 @@ extension Cluster {
         _ node: Int, isSeen: Bool = false, timeline: inout Timeline, _ change: (inout SimulatedNode, Int64) -> Void
     ) {
         let before = nodes[node].keys
-        let numbers = before.indices.map { nodes[node].stored.highest($0) }
+        let counters = before.indices.map { nodes[node].stored.highest($0) }
         let values = nodes[node].stored.values
         change(&nodes[node], timeline.now)
         if nodes[node].stored.values != values { timeline.record(.valuesLost) }
@@ -170,8 +171,8 @@ extension Cluster {
                 recordChange(node, resource: resource, cause: isSeen ? .restart : .unseen, timeline: &timeline)
                 traceKey(node, resource: resource, timeline: &timeline)
             }
-            if nodes[node].stored.highest(resource) < numbers[resource] {
-                timeline.record(.numberLost(node: node, resource: resource, numbers[resource]))
+            if nodes[node].stored.highest(resource) < counters[resource] {
+                timeline.record(.counterLost(node: node, resource: resource, counters[resource]))
             }
         }
     }
@@ -180,18 +181,18 @@ extension Cluster {
         timeline.record(.key(node: node, resource: resource, nodes[node].key(resource).map { $0.record }, cause))
     }
 
-    /// Corrects the numbers that `fault` wrote, as far as that loses no token.
-    mutating func correctNumbers(_ node: Int, after fault: Fault, among faults: [Fault], timeline: inout Timeline) {
-        for resource in nodes[node].numbers.indices {
-            let numbers = nodes.map { $0.stored.highest(resource) }
-            guard let number = fault.correction(on: node, of: numbers, among: faults, options: options) else {
+    /// Corrects the fencing counters that `fault` wrote, as far as that loses no token.
+    mutating func correctCounters(_ node: Int, after fault: Fault, among faults: [Fault], timeline: inout Timeline) {
+        for resource in nodes[node].counters.indices {
+            let counters = nodes.map { $0.stored.highest(resource) }
+            guard let counter = fault.correction(on: node, of: counters, among: faults, options: options) else {
                 continue
             }
-            nodes[node].correctNumber(resource, to: number, at: timeline.now)
+            nodes[node].correctCounter(resource, to: counter, at: timeline.now)
         }
     }
 
-    mutating func jump(_ node: Int, by amount: Int64, timeline: inout Timeline) {
+    mutating func stepClock(of node: Int, by amount: Int64, timeline: inout Timeline) {
         // Leases do not depend on a clock that can be set.
         guard nodes[node].store != .etcd else { return }
         if amount < 0, nodes[node].power == .up, nodes[node].pauses == 0 {
@@ -207,7 +208,7 @@ extension Cluster {
         timeline.trace(.node, node: node, "clock set by \(Format.length(amount))")
     }
 
-    mutating func setRate(_ node: Int, rate: Int64, timeline: inout Timeline) {
+    mutating func setRate(of node: Int, to rate: Int64, timeline: inout Timeline) {
         nodes[node].clock.setRate(rate, at: timeline.now)
         timeline.record(.nodeClock(node, nodes[node].clock, step: 0))
         traceKeys(node, timeline: &timeline)

@@ -6,33 +6,33 @@ import RedlockCore
 extension Cluster {
     /// When the next command of a connection is carried out.
     ///
-    /// What gathers while a transaction is under way is the next one. A transaction that changes an entry waits for those that change
-    /// it already. So a client that gave up may still get the lock.
+    /// What gathers while a transaction is under way is the next one. A transaction that changes a row waits for those
+    /// that change it already. So a client that gave up may still get the lock.
     mutating func commitTime(over index: Int, network: inout Network, at now: Int64) -> Int64 {
         if let transaction = network.connections[index].transaction { return transaction.commitsAt }
         let node = network.connections[index].node
         var begins = now
         var count = 0
-        var sharedHolders: [Int] = []
+        var rows: [Int] = []
         for next in network.connections[index].toNode.messages.waiting {
             guard next.arrival <= now, case .command(let command, _) = next.message else { break }
             count += 1
-            if command.verb != nil { sharedHolders.append(SimulatedNode.resource(of: command)) }
+            if command.verb != nil { rows.append(SimulatedNode.resource(of: command)) }
         }
-        for row in sharedHolders { begins = max(begins, nodes[node].sharedHoldersLockedUntil[row]) }
+        for row in rows { begins = max(begins, nodes[node].rowLockedUntil[row]) }
         let end = begins + SimulationOptions.transactionTime + nodes[node].serviceTime + nodes[node].fsyncTime
-        for row in sharedHolders { nodes[node].sharedHoldersLockedUntil[row] = end }
+        for row in rows { nodes[node].rowLockedUntil[row] = end }
         network.connections[index].transaction = (end, count)
         return end
     }
 
     /// The command with the time for which the store keeps the key.
-    mutating func lasting(_ command: Command, on node: Int) -> Command {
+    mutating func addOvertime(to command: Command, on node: Int) -> Command {
         guard nodes[node].store == .etcd else { return command }
         let overtime = nodes[node].memoryRandom.within(0...SimulationOptions.overtimeInEtcd / 1_000_000)
         var command = command
         switch command.verb {
-        case .acquire(let time, let take): command.operation = .verb(.acquire(milliseconds: time + overtime, take))
+        case .acquire(let time, let kind): command.operation = .verb(.acquire(milliseconds: time + overtime, kind))
         case .extend(let time): command.operation = .verb(.extend(milliseconds: time + overtime))
         case .repair(let time): command.operation = .verb(.repair(milliseconds: time + overtime))
         case .release(.lock(let time)):

@@ -10,7 +10,7 @@ internal import RedlockNodeModel
 /// - `Cluster+Processes.swift`: what can happen to a server: it stops, starts again, is replaced, loses keys.
 /// - `Cluster+Stores.swift`: how PostgreSQL, MariaDB and etcd differ from Redis.
 ///
-/// What a command does to the keys is in the module `NodeModel`.
+/// What a command does to the keys is in the module `RedlockNodeModel`.
 struct Cluster: Sendable {
     /// By how much the wall clock of a node is off at most when a run begins, in nanoseconds.
     static let clockOffset: Int64 = 5_000_000_000
@@ -87,7 +87,7 @@ extension Cluster {
             network.connections[index].toNode.blockedSince = -1
             if let old = deposed[node]?.incarnation, network.connections[index].incarnation == old {
                 takeAsDeposed(
-                    network.connections[index].toNode.messages.popFirst()!.message, index: index, network: &network,
+                    network.connections[index].toNode.messages.popFirst()!.message, over: index, network: &network,
                     timeline: &timeline)
                 continue
             }
@@ -113,30 +113,30 @@ extension Cluster {
                 }
             }
             take(
-                network.connections[index].toNode.messages.popFirst()!.message, index: index, network: &network,
+                network.connections[index].toNode.messages.popFirst()!.message, over: index, network: &network,
                 timeline: &timeline)
         }
     }
 
     private mutating func take(
-        _ message: Connection.ToNode, index: Int, network: inout Network, timeline: inout Timeline
+        _ message: Connection.ToNode, over index: Int, network: inout Network, timeline: inout Timeline
     ) {
         let node = network.connections[index].node
         switch message {
         case .hello:
             network.connections[index].incarnation = nodes[node].incarnation
             network.connections[index].record = nodes[node].stored.record
-            // Two more ways, because the handshake follows the handshake.
-            let handshake = 2 * network.links[network.link(of: index)].delay
+            // One more round trip, because the library's handshake follows that of TCP.
+            let roundTrip = 2 * network.links[network.link(of: index)].delay
             network.send(
-                .connected(self.handshake(of: node, at: timeline.now)), over: index, after: handshake,
+                .connected(handshake(of: node, at: timeline.now)), over: index, after: roundTrip,
                 timeline: &timeline)
         case .command(let command, let attempt):
-            let isLook = command.operation == .ask(.identity)
+            let isProbe = command.operation == .ask(.identity)
             let reply =
-                isLook
+                isProbe
                 ? probe(node, at: timeline.now)
-                : execute(command, attempt: attempt, index: index, network: &network, timeline: &timeline)
+                : execute(command, attempt: attempt, over: index, network: &network, timeline: &timeline)
             if case .identity = reply { network.connections[index].record = nodes[node].stored.record }
             // The library's link to Redis reads the record behind such a command, and ends the connection if it has changed.
             let checksRecord = options.toleratesAmnesia && nodes[node].store == .redis && command.verb != nil
@@ -145,7 +145,7 @@ extension Cluster {
             }
             if !network.connections[index].isClosedByClient {
                 network.send(
-                    .reply(Connection.Reply(answer: reply, verb: command.verb, attempt: attempt)),
+                    .reply(Connection.Reply(answer: reply, verb: command.verb)),
                     over: index,
                     after: max(nodes[node].busyUntil - timeline.now, 0) + Self.usualService, timeline: &timeline)
             }
@@ -158,10 +158,10 @@ extension Cluster {
 
     /// Lets a deposed primary answer. Its keys are not in the history, because they keep no new connection out.
     private mutating func takeAsDeposed(
-        _ message: Connection.ToNode, index: Int, network: inout Network, timeline: inout Timeline
+        _ message: Connection.ToNode, over index: Int, network: inout Network, timeline: inout Timeline
     ) {
         guard case .command(let command, let attempt) = message else {
-            return take(message, index: index, network: &network, timeline: &timeline)
+            return take(message, over: index, network: &network, timeline: &timeline)
         }
         let node = network.connections[index].node
         let answer =
@@ -173,12 +173,12 @@ extension Cluster {
             timeline.record(.grantedByDeposed(command.operation, attempt: attempt, node: node))
         }
         if command.verb != nil, case let resource = SimulatedNode.resource(of: command),
-            case let number = deposed[node]!.stored.highest(resource), number > nodes[node].stored.highest(resource)
+            case let counter = deposed[node]!.stored.highest(resource), counter > nodes[node].stored.highest(resource)
         {
-            timeline.record(.numberLost(node: node, resource: resource, number))
+            timeline.record(.counterLost(node: node, resource: resource, counter))
         }
         guard !network.connections[index].isClosedByClient else { return }
-        let reply = Connection.Reply(answer: answer, verb: command.verb, attempt: attempt)
+        let reply = Connection.Reply(answer: answer, verb: command.verb)
         network.send(.reply(reply), over: index, after: Self.usualService, timeline: &timeline)
     }
 
@@ -223,7 +223,7 @@ extension Cluster {
             let next = network.connections[index].toNode.messages.popFirst()
         {
             if case .command(let command, let attempt) = next.message, command.operation != .ask(.identity) {
-                _ = execute(command, attempt: attempt, index: index, network: &network, timeline: &timeline)
+                _ = execute(command, attempt: attempt, over: index, network: &network, timeline: &timeline)
             }
             survivors -= 1
         }

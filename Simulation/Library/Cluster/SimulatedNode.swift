@@ -13,9 +13,9 @@ package struct SimulatedNode: Sendable {
 
     package var clock: Clock
     var store = NodeStore.redis
-    /// Until when a transaction changes the entry of each resource, on a SQL server.
-    var sharedHoldersLockedUntil: [Int64]
-    /// Its keys, its numbers, and what commands do to them.
+    /// Until when a transaction changes the row of each resource, on a SQL server.
+    var rowLockedUntil: [Int64]
+    /// Its keys, its fencing counters, and what commands do to them.
     package internal(set) var stored: StoredKeys
     var power = Power.up
     /// How many faults pause it now.
@@ -37,8 +37,6 @@ package struct SimulatedNode: Sendable {
     var failovers = 0
     /// How many faults make it refuse INFO now.
     var silences = 0
-    /// When each key was last removed: deleted, or expired.
-    private(set) var freedAt: [Int64]
     /// The additional time for every command and for every write, in nanoseconds.
     var serviceTime: Int64 = 0
     var fsyncTime: Int64 = 0
@@ -66,8 +64,7 @@ package struct SimulatedNode: Sendable {
         self.clock = clock
         self.keepsJournal = keepsJournal
         stored = StoredKeys(resources: resources)
-        freedAt = Array(repeating: 0, count: resources)
-        sharedHoldersLockedUntil = Array(repeating: 0, count: resources)
+        rowLockedUntil = Array(repeating: 0, count: resources)
     }
 
     /// The key of a resource. Keys count in letters: a to z, and then ba.
@@ -91,7 +88,7 @@ package struct SimulatedNode: Sendable {
     /// A reservation is nobody's key, so the history has none.
     func key(_ resource: Int) -> StoredKeys.Entry? { stored.keys[resource].flatMap { $0.isReserved ? nil : $0 } }
     package var keys: [StoredKeys.Entry?] { stored.keys.indices.map(key) }
-    package var numbers: [Int64] { stored.numbers }
+    package var counters: [Int64] { stored.counters }
 
     /// The key's entry, unless it has expired.
     @inline(__always)
@@ -126,7 +123,7 @@ extension SimulatedNode {
         }
     }
 
-    /// Changes what is stored, and keeps what disks, replicas and oracles need of the past.
+    /// Changes what is stored, and keeps what disks and replicas need of the past.
     mutating func change<Result>(at time: Int64, _ body: (inout StoredKeys) -> Result) -> Result {
         let record = stored.record
         let earlierValues = stored.values
@@ -134,11 +131,8 @@ extension SimulatedNode {
         if keepsJournal, stored.values != earlierValues { values.append((time, earlierValues)) }
         if keepsJournal, stored.record != record { records.append((time, record)) }
         guard !stored.changes.isEmpty else { return result }
-        for change in stored.changes {
-            if keepsJournal { journal.append((time, change)) }
-            if let before = change.before, !before.isReserved, key(change.resource) == nil {
-                freedAt[change.resource] = expiry(of: before, at: time) ?? time
-            }
+        if keepsJournal {
+            for change in stored.changes { journal.append((time, change)) }
         }
         stored.forgetChanges()
         return result
@@ -183,28 +177,16 @@ extension SimulatedNode {
         change(at: time) { $0.sweepExpired(at: reading) }
     }
 
-    /// Lowers a bad number for good. A real operator would come again if a restart brought it back; this one comes once.
-    mutating func correctNumber(_ resource: Int, to number: Int64, at time: Int64) {
-        change(at: time) { $0.setCounter(resource, to: number) }
+    /// Lowers a bad counter for good. A real operator would come again if a restart brought it back; this one comes once.
+    mutating func correctCounter(_ resource: Int, to counter: Int64, at time: Int64) {
+        change(at: time) { $0.setCounter(resource, to: counter) }
         for index in journal.indices where journal[index].change.resource == resource {
-            journal[index].change.number = min(journal[index].change.number, number)
+            journal[index].change.counter = min(journal[index].change.counter, counter)
         }
     }
 
-    mutating func forgetNumbers(olderThan age: Int64, at time: Int64) {
+    mutating func forgetCounters(olderThan age: Int64, at time: Int64) {
         let reading = clock.reading(at: time)
-        change(at: time) { $0.forgetNumbers(olderThan: age, at: reading) }
-    }
-
-    /// Since when the key does not exist; nil while it exists.
-    func freeSince(_ resource: Int, at time: Int64) -> Int64? {
-        guard let entry = key(resource) else { return freedAt[resource] }
-        return expiry(of: entry, at: time)
-    }
-
-    /// When a key expired; nil if it has not.
-    private func expiry(of entry: StoredKeys.Entry, at time: Int64) -> Int64? {
-        StoredKeys.wall(clock.reading(at: time)) <= entry.expiresAt
-            ? nil : clock.time(of: (entry.expiresAt + 1) * 1_000_000)
+        change(at: time) { $0.forgetCounters(olderThan: age, at: reading) }
     }
 }

@@ -22,8 +22,7 @@ package struct Branch: Sendable {
 
     /// Runs a branch at the greatest depth. That needs no trace, which takes most of the time.
     package func run() -> Outcome {
-        var simulation = Simulation(schedule)
-        return simulation.run()
+        schedule.simulate()
     }
 
     package func visit() -> Visit {

@@ -4,7 +4,7 @@ package struct Exploration: Sendable {
     package private(set) var steps = 0
     /// Branches that were not followed, because another had the same history.
     package private(set) var merged = 0
-    /// Runs in which a promise was broken after an assumption.
+    /// Runs in which a guarantee was violated after an assumption was broken.
     package private(set) var explained = 0
     /// The first violation. The walk ends there.
     package private(set) var failure: SweepTotals.Failure?

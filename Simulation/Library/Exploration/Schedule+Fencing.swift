@@ -10,9 +10,9 @@ enum FencingSimulation: Int, CaseIterable {
     case lateWrites
     case connections
     case nodeClocks
-    case forgottenNumbers
-    case badNumbers
-    /// Connections and forgotten numbers, in addition to the seed's own faults of numbers.
+    case forgottenCounters
+    case badCounters
+    /// Connections and forgotten counters, in addition to the seed's own counter faults.
     case mixed
 
     init(seed: UInt64) {
@@ -24,36 +24,36 @@ enum FencingSimulation: Int, CaseIterable {
 extension Schedule {
     mutating func fence(as simulation: FencingSimulation) {
         // As in a workload, these runs add such faults themselves.
-        if simulation != .mixed { removeFaultsOfNumbers() }
+        if simulation != .mixed { removeCounterFaults() }
         switch simulation {
         case .clientClocks: fence()
         case .equalProposals: fence(equalProposals: true)
         case .lateWrites: fence(writingLate: true)
         case .connections: fence(losingConnections: true)
         case .nodeClocks: fence(settingNodeClocks: true)
-        case .forgottenNumbers: fence(forgettingNumbers: true)
-        case .badNumbers: plantNumbers()
-        case .mixed: fence(losingConnections: true, forgettingNumbers: true)
+        case .forgottenCounters: fence(forgettingCounters: true)
+        case .badCounters: plantBadCounters()
+        case .mixed: fence(losingConnections: true, forgettingCounters: true)
         }
     }
 
-    mutating func removeFaultsOfNumbers() {
-        faults.removeAll { $0.kind == .nodeBadNumber || $0.kind == .nodeForgetCounters }
+    mutating func removeCounterFaults() {
+        faults.removeAll { $0.kind == .nodeBadCounter || $0.kind == .nodeForgetCounters }
     }
 
-    /// Writes the highest number that a node reports into one node after the other, and repairs it.
-    mutating func plantNumbers() {
+    /// Writes the highest counter that a node reports into one node after the other, and repairs it.
+    mutating func plantBadCounters() {
         fence()
         options.nodes = max(options.nodes, 3)
         var random = Randomness(seed: seed, purpose: .test, index: 1)
         var time = random.below(options.ttl)
         while time < healAt {
             var fault = Fault(
-                .nodeBadNumber, at: time / 1_000 * 1_000, nodes: [Int(random.below(Int64(options.nodes)))])
+                .nodeBadCounter, at: time / 1_000 * 1_000, nodes: [Int(random.below(Int64(options.nodes)))])
             fault.duration = options.ttl / 1_000 * 1_000
             faults.append(fault.with(amount: Limits.highestFencingToken - 1))
-            // No attempt may hear of two such nodes, one of them before its repair: for this attempt they would be a
-            // majority.
+            // No attempt may get answers from two such nodes, one of them before its repair: for this attempt they
+            // would be a majority.
             time = fault.end + options.ttl + random.below(options.ttl)
         }
         faults.sort { $0.at < $1.at }
@@ -64,7 +64,7 @@ extension Schedule {
     /// holder.
     mutating func fence(
         equalProposals: Bool = false, writingLate: Bool = false, losingConnections: Bool = false,
-        settingNodeClocks: Bool = false, forgettingNumbers: Bool = false
+        settingNodeClocks: Bool = false, forgettingCounters: Bool = false
     ) {
         var random = Randomness(seed: seed, purpose: .test)
         options.persistence = .aofAlways
@@ -97,7 +97,7 @@ extension Schedule {
                 time += options.ttl / 2 + random.below(options.ttl)
             }
         }
-        for node in 0..<options.nodes where settingNodeClocks || forgettingNumbers {
+        for node in 0..<options.nodes where settingNodeClocks || forgettingCounters {
             var time = random.below(options.ttl)
             while time < healAt {
                 if settingNodeClocks {

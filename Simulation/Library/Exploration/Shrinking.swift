@@ -26,8 +26,7 @@ package struct Shrinker {
 
     /// Nil if the schedule does not fail at all.
     package init?(_ schedule: Schedule, budget: Int = 3_000) {
-        var simulation = Simulation(schedule)
-        guard let worst = simulation.run().worst else { return nil }
+        guard let worst = schedule.simulate().worst else { return nil }
         self.schedule = schedule
         oracle = worst.oracle
         isExplained = worst.violatedAssumption != nil

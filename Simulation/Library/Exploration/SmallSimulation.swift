@@ -11,7 +11,7 @@ package struct SmallSimulation: Sendable {
         [
             SmallSimulation("plain", nodes: nodes) { $0.contend() },
             SmallSimulation("fencing", nodes: nodes) { schedule in
-                // The clock of client 0 is ahead, so client 1 has to raise its number.
+                // The clock of client 0 is ahead, so client 1 has to raise its fencing token.
                 schedule.options.fencedClients = 2
                 schedule.fault(.clientClockJump, at: 50, clients: [0], amount: 30_000)
                 schedule.contend()

@@ -3,12 +3,10 @@ package enum Sweep {
     /// One of this many seeds is run twice, and must do the same both times.
     package static let repeated: UInt64 = 64
 
-    package static func run(_ schedule: Schedule, repeating: Bool = false, into tally: inout SweepTotals) {
-        var simulation = Simulation(schedule)
-        let outcome = simulation.run()
-        tally.add(schedule, outcome: outcome)
+    package static func run(_ schedule: Schedule, repeating: Bool = false, into totals: inout SweepTotals) {
+        let outcome = schedule.simulate()
+        totals.add(schedule, outcome: outcome)
         guard repeating else { return }
-        var again = Simulation(schedule)
-        if again.run().hash != outcome.hash { tally.nondeterministic.append(schedule.seed) }
+        if schedule.simulate().hash != outcome.hash { totals.nondeterministic.append(schedule.seed) }
     }
 }

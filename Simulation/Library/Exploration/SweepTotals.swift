@@ -9,7 +9,7 @@ package struct SweepTotals: Sendable {
     package var attempts = 0
     package var extensions = 0
     package var losses = 0
-    package var extendingLosses = 0
+    package var renewingLosses = 0
     package var fencedGrants = 0
     package var events = 0
     package var duration: Int64 = 0
@@ -23,7 +23,7 @@ package struct SweepTotals: Sendable {
     /// How often each oracle checked something, by its place in `Oracle.allCases`.
     package var checked: [Int] = Array(repeating: 0, count: Oracle.allCases.count)
     /// Grants, and fenced grants, that were checked without a violated assumption in force: see ``Findings``.
-    package var unexplainedGrants = 0
+    package var grantsWithinAssumptions = 0
     package var fencedGrantsWithinAssumptions = 0
     package var nondeterministic: [UInt64] = []
     package var hash: UInt64 = 0
@@ -47,9 +47,9 @@ package struct SweepTotals: Sendable {
         attempts += outcome.attempts
         extensions += outcome.extensions
         losses += outcome.losses
-        extendingLosses += outcome.extendingLosses
+        renewingLosses += outcome.renewingLosses
         fencedGrants += outcome.fencedGrants
-        unexplainedGrants += outcome.unexplainedGrants
+        grantsWithinAssumptions += outcome.grantsWithinAssumptions
         fencedGrantsWithinAssumptions += outcome.fencedGrantsWithinAssumptions
         for position in checked.indices { checked[position] += outcome.checked[position] }
         events += outcome.events
@@ -72,9 +72,9 @@ package struct SweepTotals: Sendable {
         attempts += other.attempts
         extensions += other.extensions
         losses += other.losses
-        extendingLosses += other.extendingLosses
+        renewingLosses += other.renewingLosses
         fencedGrants += other.fencedGrants
-        unexplainedGrants += other.unexplainedGrants
+        grantsWithinAssumptions += other.grantsWithinAssumptions
         fencedGrantsWithinAssumptions += other.fencedGrantsWithinAssumptions
         for index in checked.indices { checked[index] += other.checked[index] }
         events += other.events

@@ -4,8 +4,8 @@ package import RedlockCore
 /// node, a clock or a process.
 ///
 /// Virtual and live runs write the same records; a live run writes those that it can see. The ``Checker`` reads nothing
-/// else. Grants are numbered from zero in the order of the history. Tokens are numbered the same way: an *attempt* is
-/// the number of a token by its first appearance. Callers are numbered like the workers of a ``SimulationOptions``.
+/// else. Grants are numbered from zero in the order of the history. Owner IDs are numbered the same way: an *attempt* is
+/// the number of an owner ID by its first appearance. Callers are numbered like the workers of a ``SimulationOptions``.
 package struct HistoryRecord: Sendable {
     /// Nanoseconds of true time since the start of the run.
     package var at: Int64
@@ -41,7 +41,7 @@ package struct HistoryRecord: Sendable {
         /// Time may have passed that the client's clock did not count. Until an extension, the lease is valid until
         /// then.
         case validityReduced(caller: Int, validUntil: Instant)
-        /// The caller releases the lease, and no longer believes in it.
+        /// The caller releases the lease, and no longer relies on it.
         case releasing(caller: Int)
         case released(caller: Int)
         /// A node has lost records of jobs.
@@ -85,7 +85,7 @@ package struct HistoryRecord: Sendable {
         /// The key of a resource on a node changed, not by a command.
         case key(node: Int, resource: Int, Key?, Cause)
         /// In a live run: the node's keys are those of the last `key` records. They were read between `since` and now.
-        case looked(node: Int, since: Int64)
+        case probed(node: Int, since: Int64)
         case nodeStopped(Int)
         /// A process serves at the node's address from now on.
         case nodeServes(Int, run: String)
@@ -101,8 +101,8 @@ package struct HistoryRecord: Sendable {
         indirect case nodeClock(Int, Clock, step: Int64)
         /// A node may have lost keys. The history does not show which.
         case keysLost(node: Int, Cause)
-        /// A node lost the fencing token of a resource. Nil: it may be any number that was granted so far.
-        case numberLost(node: Int, resource: Int, Int64?)
+        /// A node lost the fencing counter of a resource. Nil: its value may be any token that was granted so far.
+        case counterLost(node: Int, resource: Int, Int64?)
         /// A client's process begins. `clock` is the clock that it uses, `wall` its wall clock.
         indirect case clientBegan(Int, clock: Clock, wall: Clock)
         case clientEnded(Int, String)
@@ -162,7 +162,7 @@ package struct HistoryRecord: Sendable {
         /// The resources that are locked together, as bits; zero for a resource that is always locked alone.
         package var names: UInt32 = 0
         package var wall: WallClockReading?
-        /// Whether its lease renews itself.
+        /// Whether its lease is renewed automatically.
         package var renews = false
         /// The nanoseconds between the arrival of the request and this call, in which its client was paused or busy.
         package var delay: Int64 = 0
@@ -214,7 +214,7 @@ package struct HistoryRecord: Sendable {
         case left
         /// Some of several names were set, and not all.
         case partlySet
-        /// An extension, or the offer of a number, did not find its key.
+        /// An extension, or a raise of the fencing counter, did not find its key.
         case missing
         case errorReply
     }

@@ -83,7 +83,7 @@ extension Mutant {
                 workload: { $0.jumpMajorities() }),
             patched(
                 "lost-key-ignored", summary: "a key that is missing too early does not count as a clock jump",
-                killedBy: [.clockWatch], workload: { $0.strobeBetweenLooks() }),
+                killedBy: [.clockWatch], workload: { $0.strobeBetweenProbes() }),
             patched(
                 "jump-spares-votes",
                 summary: "the vote of a node still counts after its clock jump was detected during the attempt",
@@ -118,7 +118,9 @@ extension Mutant {
             patched(
                 "split-counts-as-held", summary: "split votes count as a holder", killedBy: [.winner],
                 workload: {
-                    $0.splitVotes(); ($0.options.wait, $0.options.nodes) = (0, 3)
+                    $0.splitVotes()
+                    $0.options.wait = 0
+                    $0.options.nodes = 3
                     $0.options.clients = 4
                     $0.options.twoSites = false
                     $0.options.jitter = $0.options.delay

@@ -33,14 +33,14 @@ extension Mutant {
                 workload: { $0.fence(losingConnections: true) }),
             patched(
                 "any-number-is-believed", summary: "any reported number is adopted",
-                killedBy: [.fencingRange, .liveness], workload: { $0.plantNumbers() }),
+                killedBy: [.fencingRange, .liveness], workload: { $0.plantBadCounters() }),
             patched(
                 "numbers-expire", summary: "numbers expire by the node's clock",
                 killedBy: [.fencingOrder, .outOfOrderWrite],
                 workload: { $0.fence(settingNodeClocks: true) }),
             patched(
                 "forgets-without-low-water-mark", summary: "old numbers are deleted without a low-water mark",
-                killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.fence(forgettingNumbers: true) }),
+                killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.fence(forgettingCounters: true) }),
             resource,
         ]
     }

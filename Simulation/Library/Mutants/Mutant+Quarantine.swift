@@ -80,8 +80,10 @@ extension Schedule {
         for time in [sometime, sometime + 13_000] {
             fault(kind, at: time, nodes: [0], for: duration, amount: kind.unit == nil ? 0 : 20_000)
         }
-        if kind == .nodeDeposed { fault(.clientCrash, at: sometime + 100, clients: [1], for: 100) }
-        if kind == .nodeDeposed { acquire(1, at: sometime + 500, wait: 25_000) }
+        if kind == .nodeDeposed {
+            fault(.clientCrash, at: sometime + 100, clients: [1], for: 100)
+            acquire(1, at: sometime + 500, wait: 25_000)
+        }
         faults.sort { $0.at < $1.at }
     }
 

@@ -1,6 +1,6 @@
 import RedlockCore
 
-// Mutants of locks that are more than one holder at a time.
+// Mutants of minimum holds, jobs, wait queues, readers and writers, permits and several names.
 
 extension Mutant {
     static var useMutants: [Mutant] {

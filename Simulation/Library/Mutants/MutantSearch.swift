@@ -16,7 +16,7 @@ package struct MutantSearch: Sendable {
         var schedule = Schedule(random: seed, profile: .tolerated)
         // Mutants of fencing tokens add such faults themselves. In the runs of other mutants, these faults would
         // hide kills.
-        schedule.removeFaultsOfNumbers()
+        schedule.removeCounterFaults()
         // Settings of single clients would undo the settings of the workload.
         schedule.options.clientSettings = []
         // A narrow in-flight limit would hide kills too, because it delays commands.
@@ -31,13 +31,11 @@ package struct MutantSearch: Sendable {
     package func run(budget: Int) -> Result {
         var result = Result()
         for seed in 0..<UInt64(budget) {
-            var simulation = Simulation(schedule(seed, isBroken: true))
-            let outcome = simulation.run()
+            let outcome = schedule(seed, isBroken: true).simulate()
             result.runs += 1
             guard let worst = outcome.worst, worst.violatedAssumption == nil, mutant.oracles.contains(worst.oracle)
             else { continue }
-            var right = Simulation(schedule(seed, isBroken: false))
-            guard right.run().verdict != .violated else { continue }
+            guard schedule(seed, isBroken: false).simulate().verdict != .violated else { continue }
             result.kill = (worst.oracle, seed)
             return result
         }

@@ -184,9 +184,9 @@ extension Schedule {
         fault(.partition, at: 1_500, nodes: [2], clients: [0], for: 20_000)
     }
 
-    /// The same as ``strobeBetweenLooks()``, but afterwards the holders reach only this node.
+    /// The same as ``strobeBetweenProbes()``, but afterwards the holders reach only this node.
     mutating func strobeTheOnlyNodeInReach() {
-        strobeBetweenLooks()
+        strobeBetweenProbes()
         for fault in faults where fault.kind == .nodeClockJump && fault.amount > 0 {
             faults.append(
                 Fault(
@@ -198,7 +198,7 @@ extension Schedule {
     }
 
     /// Sets a clock forward and back before a client reads it. Without this node there is no quorum.
-    mutating func strobeBetweenLooks() {
+    mutating func strobeBetweenProbes() {
         var random = Randomness(seed: seed, purpose: .test)
         options.watchesClocks = true
         options.nodes = max(options.nodes, 3)

@@ -19,7 +19,6 @@ struct Connection: Sendable {
         var answer: Answer
         /// What it answers; nil for another command.
         var verb: Verb?
-        var attempt: Int32
 
         /// Whether it says that an attempt has the key.
         var isGrant: Bool {
@@ -86,8 +85,6 @@ struct Connection: Sendable {
     var subscriptions: Set<Int> = []
     var isClosedByClient = false
     var isClosedByNode = false
-    /// When the client learned that it is connected; never before.
-    var readyAt = Clock.never
     /// The number of the connection within the run. A key remembers the connection that set it.
     var serial: UInt32 = 0
     /// The transaction that is under way on a SQL server or an etcd, and how many of its commands are left.

@@ -51,7 +51,7 @@ extension Scenario {
             Scenario(
                 "fencing-memory-lost-clocks-apart",
                 summary: "a majority loses its fencing counters, and the next holder's clock is behind: fencing fails",
-                expected: .inconclusive([.fencingOrder, .outOfOrderWrite], .numbers), grants: 2
+                expected: .inconclusive([.fencingOrder, .outOfOrderWrite], .fencingCounters), grants: 2
             ) {
                 $0.writeLate()
                 $0.fault(.clientClockJump, at: 50, clients: [0], amount: 3_600_000)
@@ -79,7 +79,7 @@ extension Scenario {
                 marks: [.errorReply]
             ) {
                 $0.fenceAll()
-                $0.fault(.nodeBadNumber, at: 50, nodes: [1], for: 60_000, amount: (1 << 53) - 2)
+                $0.fault(.nodeBadCounter, at: 50, nodes: [1], for: 60_000, amount: (1 << 53) - 2)
                 $0.acquire(0, at: 100)
                 $0.then(.release, worker: 0, at: 500)
                 $0.acquire(1, at: 600, wait: 1_000)
@@ -89,7 +89,7 @@ extension Scenario {
                 grants: 3
             ) {
                 $0.fenceAll()
-                $0.fault(.nodeBadNumber, at: 50, nodes: [1], for: 60_000, amount: Limits.highestFencingToken - 1)
+                $0.fault(.nodeBadCounter, at: 50, nodes: [1], for: 60_000, amount: Limits.highestFencingToken - 1)
                 $0.acquire(0, at: 100)
                 $0.then(.release, worker: 0, at: 500)
                 $0.acquire(1, at: 600, wait: 1_000)

@@ -30,7 +30,7 @@ extension Scenario {
             Scenario(
                 "eviction-of-numbers",
                 summary: "all nodes evict keys, also fencing counters; the next holder's wall clock is behind",
-                expected: .inconclusive([.fencingOrder], .numbers), grants: 2, marks: [.evicted]
+                expected: .inconclusive([.fencingOrder], .fencingCounters), grants: 2, marks: [.evicted]
             ) {
                 $0.options.fencedClients = 2
                 $0.acquire(0, at: 100)
@@ -80,7 +80,7 @@ extension Scenario {
         return [
             Scenario(
                 "machine-stopped", summary: "a holder's machine is stopped beyond the TTL; its wall clock reveals this",
-                expected: stopped, grants: 2, marks: [.inDoubt, .writeRefusedByCheck]
+                expected: stopped, grants: 2, marks: [.validityReduced, .writeRefusedByCheck]
             ) { $0.stopHolder() },
             Scenario(
                 "machine-stopped-unnoticed", summary: "the same, but the wall clock is ignored",
@@ -106,7 +106,7 @@ extension Scenario {
                 "machine-stopped-shortly",
                 summary:
                     "a holder's machine is stopped for part of the TTL; its wall clock and the nodes' clocks reveal this",
-                grants: 1, marks: [.inDoubt, .lossByClockJump]
+                grants: 1, marks: [.validityReduced, .lossByClockJump]
             ) {
                 $0.acquire(0, at: 100)
                 $0.fault(.clientStop, at: 500, clients: [0], for: 700)

@@ -1,7 +1,7 @@
 /// A named situation and its expected result.
 package struct Scenario: Sendable {
     package enum Expectation: Hashable, Sendable {
-        /// Every promise is kept.
+        /// Every guarantee holds.
         case held
         /// One of these oracles fails, after this assumption was broken.
         case inconclusive([Oracle], Assumption)
@@ -136,7 +136,7 @@ extension Schedule {
         acquire(1, at: 1_700, maximumAttempts: 2)
     }
 
-    /// Lets client 1 look at all nodes for longer than the TTL. Then the logs of a bare majority are switched off,
+    /// Lets client 1 probe all nodes for longer than the TTL. Then the logs of a bare majority are switched off,
     /// client 0 gets the lock there, and the nodes restart with their logs.
     mutating func switchLogOff(for milliseconds: Int64) {
         fault(.partition, at: 10, nodes: [3, 4], clients: [0], for: 60_000)
@@ -144,7 +144,7 @@ extension Schedule {
         fault(.nodeSettings, at: 3_500, nodes: [0, 1, 2], for: milliseconds + 150, text: "none")
         then(.release, worker: 1, at: 3_400)
         acquire(0, at: Double(3_500 + milliseconds - 200))
-        // Client 1 looks again while it waits.
+        // Client 1 probes again while it waits.
         if milliseconds > 1_500 { acquire(1, at: Double(3_500 + milliseconds - 150)) }
         fault(.nodeKill, at: Double(3_500 + milliseconds), nodes: [0, 1, 2], for: 200)
         acquire(1, at: Double(3_500 + milliseconds + 500))

@@ -1,27 +1,28 @@
 import RedlockCore
 
 extension Fault {
-    /// What an operator sets a node's fencing token to at the end of this fault, a bad number; nil to leave it.
+    /// What an operator sets a node's bad fencing counter to at the end of this fault; nil to leave it.
     ///
-    /// That is the highest plausible number, once the bad one has been the same for a TTL. Then every attempt that the
-    /// node voted for is over, so its number is on the other nodes of its quorum. Unlike a real operator, this one sees all nodes
-    /// and acts in the same instant.
+    /// That is the highest plausible counter, once the bad one has been the same for a TTL. Then every attempt that the
+    /// node voted for is over, so its token is on the other nodes of its quorum. Unlike a real operator, this one sees
+    /// all nodes and acts in the same instant.
     ///
     /// - Parameters:
-    ///   - numbers: The highest number of each node for the resource.
+    ///   - counters: The fencing counter of each node for the resource.
     ///   - faults: All faults of the schedule.
     package func correction(
-        on node: Int, of numbers: [Int64], among faults: [Fault], options: SimulationOptions
+        on node: Int, of counters: [Int64], among faults: [Fault], options: SimulationOptions
     ) -> Int64? {
         let wasJustWritten = faults.contains {
-            $0.kind == .nodeBadNumber && $0.nodes.contains(node) && $0.at <= end && end - $0.at < options.ttl
+            $0.kind == .nodeBadCounter && $0.nodes.contains(node) && $0.at <= end && end - $0.at < options.ttl
         }
-        // Clients change a number only near those of clocks. A higher one may also be that of an earlier fault.
-        let number = numbers[node]
-        let isUnchanged = number == amount || number > Limits.fencingProposal + Limits.fencingCountersMissed
+        // Clients change a counter only if it is near the clocks' readings. A higher one may also be that of an earlier
+        // fault.
+        let counter = counters[node]
+        let isUnchanged = counter == amount || counter > Limits.fencingProposal + Limits.fencingCountersMissed
         guard isUnchanged, !wasJustWritten else { return nil }
         let spare = options.nodes - Rules.quorum(of: options.nodes)
-        let plausible = Rules.highestPlausible(among: numbers, spare: spare)
-        return number > plausible ? plausible : nil
+        let plausible = Rules.highestPlausible(among: counters, spare: spare)
+        return counter > plausible ? plausible : nil
     }
 }

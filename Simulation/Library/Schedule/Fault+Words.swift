@@ -26,7 +26,7 @@ extension Fault {
         case .nodeFailover, .nodeSlowFailover: "failover of \(who) taking \(time), replica \(size) behind"
         case .nodeDeposed: "switchover of \(who), replica \(size) behind, old primary serving for \(time)"
         case .nodeReplica: "failover of \(who), replica \(size) behind and read-only for \(time)"
-        case .nodeBadNumber: "fencing counters of \(who) set to \(amount) for \(time)"
+        case .nodeBadCounter: "fencing counters of \(who) set to \(amount) for \(time)"
         case .nodeForgetCounters: "fencing counters older than \(size) deleted from \(who)"
         case .nodeSettings: "persistence of \(who) set to \(text) for \(time)"
         case .nodeInfoDenied: "INFO denied on \(who) for \(time)"

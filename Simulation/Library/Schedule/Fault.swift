@@ -20,7 +20,7 @@ package struct Fault: Hashable, Sendable {
         case nodeClockStrobe = "node-clock-strobe"
         /// All keys are deleted.
         case nodeFlush = "node-flush"
-        /// One key is deleted to make room.
+        /// One key is deleted to free memory.
         case nodeEvict = "node-evict"
         /// A replica that is `amount` behind takes the node's place.
         case nodeFailover = "node-failover"
@@ -31,9 +31,9 @@ package struct Fault: Hashable, Sendable {
         /// The machine sleeps. A clock that counts suspend continues.
         case clientSuspend = "client-suspend"
         case clientCrash = "client-crash"
-        /// The coordinator is shut down in an orderly way. A new one is made after `duration`.
+        /// The client is shut down in an orderly way. A new one is made after `duration`.
         case clientShutdown = "client-shutdown"
-        /// The client's wall clock jumps. Only the proposals of fencing tokens start from it; no promise may depend on
+        /// The client's wall clock jumps. Only the proposals of fencing tokens start from it; no guarantee may depend on
         /// it.
         case clientClockJump = "client-clock-jump"
         case clientClockRate = "client-clock-rate"
@@ -45,9 +45,9 @@ package struct Fault: Hashable, Sendable {
         case linkReset = "link-reset"
         /// Nothing passes between `clients` and `nodes`, in one `direction` or in both.
         case partition
-        /// The fencing token `amount` is written into the node for all resources, and repaired after `duration`.
-        case nodeBadNumber = "node-bad-number"
-        /// Fencing tokens that are older than `amount` are deleted, as `redlock admin forget-counters` does.
+        /// The fencing counter `amount` is written into the node for all resources, and repaired after `duration`.
+        case nodeBadCounter = "node-bad-number"
+        /// Fencing counters that are older than `amount` are deleted, as `redlock admin forget-counters` does.
         case nodeForgetCounters = "node-forget-counters"
         /// The node's persistence changes to `text`, a ``SimulationOptions/Persistence``, and back after `duration`. If the
         /// node is down, the change applies at its next start.
@@ -69,8 +69,8 @@ package struct Fault: Hashable, Sendable {
         /// The client's virtual machine is stopped, with its boot clock and its wall clock. The wall clock is corrected
         /// `amount` after the machine runs again.
         case clientStop = "client-stop"
-        /// An operator looks who has the resource `amount`, and after `duration` takes the lock away from that holder by its
-        /// owner ID, as `redlock break` does.
+        /// An operator checks who holds the resource `amount`, and after `duration` takes the lock away from that
+        /// holder by its owner ID, as `redlock break` does.
         case clientBreak = "client-break"
         /// A replica that is `amount` behind takes the node's address. For `duration`, the old primary goes on answering the
         /// connections that it has.
@@ -94,8 +94,8 @@ package struct Fault: Hashable, Sendable {
         case volatileLFU = "volatile-lfu"
         case volatileTTL = "volatile-ttl"
 
-        /// Whether the policy may evict keys without an expiry, which fencing tokens and the low-water mark are.
-        package var evictsNumbers: Bool {
+        /// Whether the policy may evict keys without an expiry, which fencing counters and the low-water mark are.
+        package var evictsCounters: Bool {
             switch self {
             case .allKeysRandom, .allKeysLRU, .allKeysLFU: true
             case .noEviction, .volatileRandom, .volatileLRU, .volatileLFU, .volatileTTL: false
@@ -170,7 +170,7 @@ extension Fault.Kind {
         switch self {
         case .nodeKill, .nodePowerLoss, .nodePause, .nodeSlow, .fsyncStall, .nodeErrors, .nodeClockJump, .nodeClockRate,
             .nodeClockStrobe, .nodeFlush, .nodeEvict, .nodeFailover, .scriptFlush, .nodeSettings, .nodeReplica,
-            .nodeInfoDenied, .nodeBadNumber, .nodeForgetCounters, .nodeMemory, .nodeHandshake, .nodeRestore,
+            .nodeInfoDenied, .nodeBadCounter, .nodeForgetCounters, .nodeMemory, .nodeHandshake, .nodeRestore,
             .nodeDeposed, .nodeRestart, .nodeWipe, .nodeSlowFailover:
             .node
         case .clientStop, .clientPause, .clientSuspend, .clientCrash, .clientShutdown, .clientClockJump,
@@ -198,7 +198,7 @@ extension Fault.Kind {
         case .nodeClockRate, .clientClockRate: .partsPerBillion
         case .linkLoss, .nodeMemory: .perMille
         case .nodeEvict, .clientBreak: .resource
-        case .nodeBadNumber: .fencingCounter
+        case .nodeBadCounter: .fencingCounter
         default: nil
         }
     }

@@ -20,10 +20,10 @@ extension SimulationOptions {
     var shortestRequest: Int64 { has(.etcd) ? Self.shortestInEtcd : Self.milliseconds(10) }
 
     /// How much longer than its TTL an etcd may keep a key, in nanoseconds: a lease has keys of one second, lasts whole seconds, and
-    /// is looked at twice a second.
+    /// is checked twice a second.
     static var overtimeInEtcd: Int64 { milliseconds(2_500) }
 
-    /// How long a healthy node takes for a transaction, and a client of MariaDB to hear of a release; in nanoseconds.
+    /// How long a healthy node takes for a transaction, and a client of MariaDB to notice a release; in nanoseconds.
     static var transactionTime: Int64 { milliseconds(1) }
     static var pollingTime: Int64 { milliseconds(100) }
 

@@ -9,7 +9,7 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
     /// All faults.
     case chaos
     /// Only faults that the algorithm must withstand, in runs where every client asks for fencing tokens. The
-    /// foundations of the tokens fail again and again: clocks of clients and nodes, connections, and numbers.
+    /// foundations of the tokens fail again and again: clocks of clients and nodes, connections, and counters.
     case fencing
     /// In addition to the faults that the algorithm must withstand, operators who take locks away.
     case operators
@@ -28,7 +28,7 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
         let tolerated: [Fault.Kind] = [
             .nodeKill, .nodePowerLoss, .nodePause, .nodeSlow, .fsyncStall, .nodeErrors, .scriptFlush, .clientPause,
             .clientSuspend, .clientCrash, .clientShutdown, .clientClockJump, .linkDelay, .linkLoss, .linkReset,
-            .partition, .nodeClockRate, .clientClockRate, .nodeClockJump, .nodeBadNumber,
+            .partition, .nodeClockRate, .clientClockRate, .nodeClockJump, .nodeBadCounter,
             .nodeForgetCounters, .nodeInfoDenied, .nodeMemory, .nodeHandshake,
         ]
         let clock: [Fault.Kind] = [.nodeClockStrobe, .clientStop]
@@ -40,8 +40,8 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
         case .restarts:
             [.nodeKill, .nodeFailover, .nodeReplica, .nodeDeposed, .nodePowerLoss, .clientPause, .partition]
         case .operators: tolerated + [.clientBreak]
-        // The new nodes do not know numbers that are ahead of the clocks, until the lock is acquired on them.
-        case .rollout: tolerated.filter { ![.nodeBadNumber, .nodeForgetCounters, .clientClockJump].contains($0) }
+        // The new nodes do not know tokens that are ahead of the clocks, until the lock is acquired on them.
+        case .rollout: tolerated.filter { ![.nodeBadCounter, .nodeForgetCounters, .clientClockJump].contains($0) }
         case .clock: tolerated + clock
         case .amnesia: tolerated + amnesia
         case .chaos: tolerated + clock + amnesia

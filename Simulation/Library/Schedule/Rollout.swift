@@ -69,8 +69,8 @@ extension SimulationOptions {
         guard let rollout else { return }
         let early = rollout.bothAt.max()! + ttl + ttl / 10 - rollout.newAt.min()!
         if early > 0 { self.rollout!.newAt = rollout.newAt.map { ($0 + early) / 1_000 * 1_000 + 1_000 } }
-        // The new nodes do not know the numbers of locks that nobody acquires while clients have both lists. The order
-        // of these numbers rests on the clients' clocks.
+        // The new nodes do not know the fencing counters of locks that nobody acquires while clients have both lists.
+        // The order of their tokens rests on the clients' clocks.
         wallSkew = min(wallSkew, ttl / 4 / 1_000 * 1_000)
     }
 }

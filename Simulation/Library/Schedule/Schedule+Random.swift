@@ -24,8 +24,8 @@ extension Schedule {
         if profile == .rollout { options.drawRollout(seed) }
         options.drawQuarantines(seed, profile: profile)
         healAt = min(max(options.ttl * random.within(2...8), Self.shortestRun), Self.longestRun)
-        // Some seeds have no faults, to check promises that hold only without faults, such as the limit on polling.
-        // Order is such a promise, so the profile of the kinds of locks has more of them.
+        // Some seeds have no faults, to check guarantees that hold only without faults, such as the limit on polling.
+        // Order is such a guarantee, so the profile of the kinds of locks has more of them.
         if seed % (profile == .modes ? Self.seedsForOneQuiet / 16 : Self.seedsForOneQuiet) != 0 || profile == .fencing {
             addFaults(profile)
         }
@@ -72,21 +72,21 @@ extension Schedule {
         }
         options.keepRollout()
         options.keepStores()
-        for index in faults.indices { keepWords(of: index, profile: profile) }
+        for index in faults.indices { restrictEviction(of: index, profile: profile) }
         options.keepContracts(profile)
-        // Only one node may have bad numbers, the first that was drawn. A majority with bad numbers is not tolerated.
-        let bad = faults.first { $0.kind == .nodeBadNumber }?.nodes.first.map { [$0] }
-        for index in faults.indices where faults[index].kind == .nodeBadNumber {
+        // Only one node may have bad counters, the first that was drawn. A majority with bad counters is not tolerated.
+        let bad = faults.first { $0.kind == .nodeBadCounter }?.nodes.first.map { [$0] }
+        for index in faults.indices where faults[index].kind == .nodeBadCounter {
             faults[index].nodes = bad ?? [0]
-            // A bad number is corrected only after the TTL. After a shorter fault it would stay.
+            // A bad counter is corrected only after the TTL. After a shorter fault it would stay.
             faults[index].duration = max(faults[index].duration, options.ttl)
         }
         guard !profile.forgets else { return }
         for index in faults.indices { respectContract(index) }
     }
 
-    /// Replaces words that the profile does not allow. Only profiles that lose keys evict.
-    private mutating func keepWords(of index: Int, profile: Profile) {
+    /// Turns eviction off, unless the profile loses keys.
+    private mutating func restrictEviction(of index: Int, profile: Profile) {
         guard faults[index].kind == .nodeMemory, !profile.forgets else { return }
         faults[index].text = Fault.EvictionPolicy.noEviction.rawValue
     }
@@ -100,11 +100,11 @@ extension Schedule {
             fault.clients = Self.some(of: options.clients, using: &random)
             fault.nodes = Self.some(of: options.nodes, using: &random)
         }
-        if !kind.isInstant { fault.duration = Self.microseconds(length(of: kind, using: &random)) }
+        if !kind.isInstant { fault.duration = Self.microseconds(drawDuration(using: &random)) }
         fault.amount = amount(of: kind, profile: profile, using: &random)
         if kind.unit == .time { fault.amount = Self.microseconds(fault.amount) }
-        // With fewer than three nodes no node may fail, so none may have a bad number.
-        if kind == .nodeBadNumber, options.nodes < 3 { return }
+        // With fewer than three nodes no node may fail, so none may have a bad counter.
+        if kind == .nodeBadCounter, options.nodes < 3 { return }
         if kind == .nodeErrors { fault.text = random.choose(Self.errors) }
         if kind == .nodeSettings { fault.text = random.choose(Self.settings).rawValue }
         if kind == .nodeMemory { fault.text = random.choose(Fault.EvictionPolicy.allCases).rawValue }
@@ -127,7 +127,7 @@ extension Schedule {
     static func microseconds(_ nanoseconds: Int64) -> Int64 { nanoseconds / 1_000 * 1_000 }
 
     /// Draws a duration from 1 ms to twice the TTL. Every order of magnitude is equally likely.
-    func length(of kind: Fault.Kind, using random: inout Randomness) -> Int64 {
+    private func drawDuration(using random: inout Randomness) -> Int64 {
         random.logarithmic(SimulationOptions.milliseconds(1)...max(options.ttl * 2, SimulationOptions.milliseconds(2)))
     }
 
@@ -136,7 +136,7 @@ extension Schedule {
         case .nodeSlow, .fsyncStall, .linkDelay:
             return random.logarithmic(SimulationOptions.milliseconds(1) / 10...options.nodeTimeout * 4)
         case .nodeClockJump, .nodeClockStrobe:
-            // 1.5^6 to 1.5^31 ms is 11 ms to 80 hours. Only the TTL matters, so the size stays near it.
+            // Only the TTL matters, so the size stays near it.
             let size = random.logarithmic(
                 SimulationOptions.milliseconds(11)...max(options.ttl * 4, SimulationOptions.milliseconds(100)))
             // A jump back costs only availability; a jump forward breaks an assumption.
@@ -153,11 +153,11 @@ extension Schedule {
         case .clientStop:
             // The wall clock is corrected at once, a moment later, or not in this run.
             return random.choose([
-                0, 0, 0, SimulationOptions.milliseconds(random.within(1...2_000)), Self.neverPutRight,
+                0, 0, 0, SimulationOptions.milliseconds(random.within(1...2_000)), Self.neverCorrected,
             ])
         case .nodeFailover, .nodeReplica, .nodeRestore, .nodeDeposed:
             return random.logarithmic(SimulationOptions.milliseconds(1)...options.ttl * 2)
-        case .nodeBadNumber: return random.choose(Self.badNumbers)
+        case .nodeBadCounter: return random.choose(Self.badCounters)
         case .nodeForgetCounters: return random.logarithmic(SimulationOptions.milliseconds(1)...options.ttl * 4)
         case .nodeEvict, .clientBreak: return random.below(Int64(options.resources))
         case .linkLoss: return random.within(5...400)
@@ -178,13 +178,13 @@ extension Schedule {
         faults[index].duration = options.ttl + options.ttl / 5 + SimulationOptions.milliseconds(10) + setBack
     }
 
-    /// A number beyond all limits; the highest that a node reports; one beyond clocks; and the highest of a clock.
-    static let badNumbers: [Int64] = [
+    /// A counter beyond all limits; the highest that a node reports; one beyond clocks; and the highest of a clock.
+    static let badCounters: [Int64] = [
         (1 << 53) - 2, Limits.highestFencingToken - 1, Limits.fencingProposal + 1, Limits.fencingProposal,
     ]
 
     /// Later than the end of any random run, in nanoseconds.
-    private static let neverPutRight = SimulationOptions.milliseconds(86_400_000)
+    private static let neverCorrected = SimulationOptions.milliseconds(86_400_000)
 
     private static let settings: [SimulationOptions.Persistence] = [.none, .none, .aofAlways]
 
@@ -220,7 +220,7 @@ extension SimulationOptions {
         hold = random.logarithmic(Self.milliseconds(50)...ttl * 2) / 1_000 * 1_000
         think = random.choose([Self.milliseconds(20), Self.milliseconds(200), ttl]) / 1_000 * 1_000
         wait = random.choose([0, ttl, ttl * 4]) / 1_000 * 1_000
-        // Without a margin, the belief ends only with the validity. This is the hardest case.
+        // Without a margin, a holder relies on its lease until the validity ends. This is the hardest case.
         lossMargin = random.choose([-1_000, 0, 0, ttl / 4]) / 1_000 * 1_000
         drawRates(&random)
         fallbackDelay = Self.milliseconds(random.choose([200, 1_000, 1_000, 5_000]))
@@ -339,13 +339,13 @@ extension ClientSettings {
     /// Draws settings: each number is the run's, or another valid one.
     init(random: inout Randomness, simulation: SimulationOptions) {
         self.init()
-        let capacity = 8 * simulation.delay + 2 * simulation.jitter
+        let roundTrip = 8 * simulation.delay + 2 * simulation.jitter
         let shortest = min(max(simulation.nodeTimeout * 3, SimulationOptions.milliseconds(100)), simulation.ttl)
         func microseconds(_ nanoseconds: Int64) -> Int64 { nanoseconds / 1_000 * 1_000 }
         if random.chance(perMille: 500) { ttl = microseconds(random.within(shortest...simulation.ttl)) }
         if random.chance(perMille: 300) {
             nodeTimeout = microseconds(
-                random.within(min(capacity + 1_000_000, simulation.nodeTimeout)...simulation.nodeTimeout))
+                random.within(min(roundTrip + 1_000_000, simulation.nodeTimeout)...simulation.nodeTimeout))
         }
         if random.chance(perMille: 300) {
             fallbackDelay = microseconds(random.within(simulation.fallbackDelay / 4...simulation.fallbackDelay))

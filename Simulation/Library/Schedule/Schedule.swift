@@ -1,4 +1,4 @@
-/// Everything that decides a run: the seed for the random numbers, the run, and the faults.
+/// Everything that decides a run: the seed for the random numbers, the options, and the faults.
 package struct Schedule: Hashable, Sendable {
     package var seed: UInt64
     package var options = SimulationOptions()

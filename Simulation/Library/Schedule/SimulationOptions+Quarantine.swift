@@ -37,7 +37,7 @@ extension SimulationOptions {
     /// Whether a lease can outlast the quarantine of some client.
     var hasShortQuarantine: Bool { toleratesAmnesia && shortestQuarantine < coveringQuarantine }
 
-    /// The longest that a quarantine or a recovery may last, with room for any drift that a client allows for.
+    /// The longest that a quarantine or a recovery may last, with a margin for any drift that a client allows for.
     var longestQuarantine: Int64 {
         guard toleratesAmnesia else { return 0 }
         return clientSettings.reduce(max(quarantineLength, recoveryLength)) { max($0, $1.quarantine ?? 0) } / 5_000

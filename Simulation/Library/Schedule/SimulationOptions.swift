@@ -82,8 +82,8 @@ package struct SimulationOptions: Hashable, Sendable {
     /// How many of 1000 acquires have a maximum hold, and how many a maximum number of attempts.
     package var maximumHolds: Int64 = 0
     package var maximumAttempts: Int64 = 0
-    /// How many of 1000 extensions by hand have another TTL than the acquire. If not zero, leases that extend
-    /// themselves are extended by hand too.
+    /// How many of 1000 extensions by hand have another TTL than the acquire. If not zero, leases with automatic
+    /// renewal are extended by hand too.
     package var otherExtensions: Int64 = 0
     /// How many of 1000 acquires with a lease that is renewed have a body, as in `withLock`: the holder checks the
     /// lease before it works. If the lease is over then, it releases and asks again for the rest of its wait.

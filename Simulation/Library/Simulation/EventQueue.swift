@@ -16,8 +16,8 @@ struct EventQueue: Sendable {
         /// A request is cancelled because the worker does not want to wait any longer; a worker and the request's
         /// number.
         case cancel
-        /// A belief may have reached its end; a hold.
-        case beliefEnd
+        /// A lease may have expired; the index of the lease.
+        case leaseEnd
         /// Checks whether an attempt that is over left keys behind; an attempt.
         case orphanCheck
         case clockCheck
@@ -32,7 +32,7 @@ struct EventQueue: Sendable {
         case end
         /// The wall clock of a client's virtual machine is corrected after a stop. This case and later ones are at the
         /// end, so that the hashes of older schedules stay the same.
-        case wallPutRight
+        case wallClockCorrected
         /// A client's process is replaced by one with the next lists of nodes.
         case nextLists
         /// A short-lived process ends, and another begins.

@@ -109,14 +109,14 @@ extension Faults {
         switch fault.kind {
         case .clientBreak:
             let resource = Int(fault.amount) % cluster.options.resources
-            clients.processes[client].seen = cluster.owner(of: resource, at: timeline.now).map { (resource, $0) }
+            clients.processes[client].inspected = cluster.owner(of: resource, at: timeline.now).map { (resource, $0) }
         case .clientPause: clients.pause(client, timeline: &timeline)
         case .clientSuspend: clients.suspend(client, timeline: &timeline)
         case .clientStop: clients.stopMachine(client, timeline: &timeline)
         case .clientCrash: clients.crash(client, network: &network, timeline: &timeline)
         case .clientShutdown: clients.shutDown(client, network: &network, timeline: &timeline)
-        case .clientClockJump: clients.jump(client, by: fault.amount, timeline: &timeline)
-        case .clientClockRate: clients.setRate(client, rate: fault.amount, timeline: &timeline)
+        case .clientClockJump: clients.stepClock(of: client, by: fault.amount, timeline: &timeline)
+        case .clientClockRate: clients.setRate(of: client, to: fault.amount, timeline: &timeline)
         default: preconditionFailure("\(fault.kind) is no fault of a client")
         }
     }
@@ -133,7 +133,7 @@ extension Faults {
         case .clientCrash where other != nil: break
         case .clientCrash, .clientShutdown: clients.restart(client, network: &network, timeline: &timeline)
         case .clientClockRate:
-            clients.setRate(client, rate: other?.amount ?? options.clockRate(ofClient: client), timeline: &timeline)
+            clients.setRate(of: client, to: other?.amount ?? options.clockRate(ofClient: client), timeline: &timeline)
         default: break
         }
     }
@@ -156,12 +156,12 @@ extension Faults {
         case .nodeSlow: cluster.nodes[node].serviceTime += fault.amount
         case .fsyncStall: cluster.nodes[node].fsyncTime += fault.amount
         case .nodeErrors: cluster.nodes[node].stored.errors.append(fault.text)
-        case .nodeClockJump: cluster.jump(node, by: fault.amount, timeline: &timeline)
-        case .nodeClockRate: cluster.setRate(node, rate: fault.amount, timeline: &timeline)
+        case .nodeClockJump: cluster.stepClock(of: node, by: fault.amount, timeline: &timeline)
+        case .nodeClockRate: cluster.setRate(of: node, to: fault.amount, timeline: &timeline)
         case .nodeFlush: cluster.flush(node, timeline: &timeline)
         case .nodeEvict:
             cluster.loseKeys(node, timeline: &timeline) { node, time in
-                node.change(at: time) { $0.forgetWithNumber(Int(fault.amount) % $0.keys.count) }
+                node.change(at: time) { $0.forgetWithCounter(Int(fault.amount) % $0.keys.count) }
             }
         case .nodeFailover:
             cluster.replace(node, lag: fault.amount, timeline: &timeline)
@@ -175,14 +175,14 @@ extension Faults {
         case .nodeDeposed: cluster.depose(node, lag: fault.amount, network: &network, timeline: &timeline)
         case .nodeSettings:
             cluster.setPersistence(
-                node, persistence: SimulationOptions.Persistence(rawValue: fault.text) ?? .none, timeline: &timeline)
+                of: node, to: SimulationOptions.Persistence(rawValue: fault.text) ?? .none, timeline: &timeline)
         case .nodeInfoDenied: cluster.nodes[node].silences += 1
         case .nodeMemory: cluster.limitMemory(node, shortage: shortage(of: fault), timeline: &timeline)
         case .nodeHandshake: cluster.nodes[node].handshakeDefects.append(handshakeDefect(of: fault))
         case .nodeRestore: cluster.restoreMachine(node, age: fault.amount, network: &network, timeline: &timeline)
         case .scriptFlush: cluster.nodes[node].stored.forgetScripts()
-        case .nodeBadNumber: cluster.nodes[node].change(at: timeline.now) { $0.setNumbers(to: fault.amount) }
-        case .nodeForgetCounters: cluster.nodes[node].forgetNumbers(olderThan: fault.amount, at: timeline.now)
+        case .nodeBadCounter: cluster.nodes[node].change(at: timeline.now) { $0.raiseCounters(to: fault.amount) }
+        case .nodeForgetCounters: cluster.nodes[node].forgetCounters(olderThan: fault.amount, at: timeline.now)
         default: preconditionFailure("\(fault.kind) is no fault of a node")
         }
     }
@@ -200,10 +200,10 @@ extension Faults {
         case .nodeSlow: cluster.nodes[node].serviceTime -= fault.amount
         case .fsyncStall: cluster.nodes[node].fsyncTime -= fault.amount
         case .nodeErrors: cluster.nodes[node].stored.errors.removeFirst(where: { $0 == fault.text })
-        case .nodeBadNumber: cluster.correctNumbers(node, after: fault, among: faults, timeline: &timeline)
+        case .nodeBadCounter: cluster.correctCounters(node, after: fault, among: faults, timeline: &timeline)
         case .nodeReplica: cluster.promote(node, timeline: &timeline)
         case .nodeDeposed: cluster.endDeposed(node, network: &network, timeline: &timeline)
-        case .nodeSettings: cluster.setPersistence(node, persistence: options.persistence, timeline: &timeline)
+        case .nodeSettings: cluster.setPersistence(of: node, to: options.persistence, timeline: &timeline)
         case .nodeInfoDenied: cluster.nodes[node].silences -= 1
         case .nodeMemory:
             let shortage = shortage(of: fault)
@@ -213,7 +213,7 @@ extension Faults {
             cluster.nodes[node].handshakeDefects.removeFirst(where: { $0 == defect })
         case .nodeClockRate:
             let other = faults.inForce(fault.kind, on: node, at: fault.end)
-            cluster.setRate(node, rate: other?.amount ?? options.clockRate(ofNode: node), timeline: &timeline)
+            cluster.setRate(of: node, to: other?.amount ?? options.clockRate(ofNode: node), timeline: &timeline)
         default: break
         }
     }
@@ -230,7 +230,7 @@ extension Faults {
     func strobe(_ index: Int, count: UInt32, cluster: inout Cluster, timeline: inout Timeline) {
         let fault = faults[index]
         for node in fault.nodes {
-            cluster.jump(node, by: count % 2 == 0 ? fault.amount : -fault.amount, timeline: &timeline)
+            cluster.stepClock(of: node, by: count % 2 == 0 ? fault.amount : -fault.amount, timeline: &timeline)
         }
         if count < 7 { timeline.add(.strobe, subject: index, number: count + 1, at: timeline.now + fault.duration / 8) }
     }

@@ -87,10 +87,10 @@ package struct Simulation {
             if network.isCurrent(event) { cluster.receive(over: subject, network: &network, timeline: &timeline) }
         case .toClient:
             if network.isCurrent(event) { clients.receive(over: subject, network: &network, timeline: &timeline) }
-        case .timer: clients.timerFired(subject, number: event.number, network: &network, timeline: &timeline)
+        case .timer: clients.handleTimer(subject, number: event.number, network: &network, timeline: &timeline)
         case .work, .write, .cancel, .script: clients.runTask(event, network: &network, timeline: &timeline)
-        case .writeArrival: resource.take(clients.writeArrives(subject), timeline: &timeline)
-        case .wallPutRight: clients.putWallRight(subject, timeline: &timeline)
+        case .writeArrival: resource.take(clients.completeWrite(subject), timeline: &timeline)
+        case .wallClockCorrected: clients.correctWallClock(subject, timeline: &timeline)
         case .nextLists: clients.takeNextLists(subject, network: &network, timeline: &timeline)
         case .lifetimeOver: clients.endLifetime(subject, network: &network, timeline: &timeline)
         case .faultBegin:
@@ -101,7 +101,7 @@ package struct Simulation {
         case .heal: timeline.record(.healed)
         case .end: timeline.isOver = true
         // Only the checker's own queue has these.
-        case .beliefEnd, .orphanCheck, .clockCheck, .requestArrival: break
+        case .leaseEnd, .orphanCheck, .clockCheck, .requestArrival: break
         }
     }
 

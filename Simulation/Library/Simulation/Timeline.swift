@@ -6,7 +6,7 @@ struct Timeline: Sendable {
     /// The true time, in nanoseconds since the start of the run. Clients and nodes know only their own clocks.
     private(set) var now: Int64 = 0
     private var queue = EventQueue()
-    /// Checks the history while it is written. The run uses only one result: whether a promise is broken.
+    /// Checks the history while it is written. The run uses only one result: whether a guarantee is violated.
     private var checker: Checker
     var outcome = Outcome()
     private(set) var records: [TraceRecord] = []
@@ -19,7 +19,7 @@ struct Timeline: Sendable {
         isTracing = tracing
     }
 
-    /// Whether a promise is broken that no broken assumption explains.
+    /// Whether a guarantee is violated that no broken assumption explains.
     var isViolated: Bool { checker.findings.isViolated }
 
     // MARK: Events

@@ -32,7 +32,7 @@ package struct LinkSettings: Sendable {
 /// The network of one client: a listener on the loopback interface for each server, and the connections through it.
 ///
 /// It behaves like TCP: order holds within a connection, lost messages arrive later, and what a partition keeps back arrives
-/// after it, the end of a connection too. It has one thread, which blocks for nothing but the probe-up of a
+/// after it, the end of a connection too. It has one thread, which blocks for nothing but the lookup of a
 /// server's name.
 ///
 /// With a certificate it ends the TLS connections of its clients: servers get clear bytes, and the tap sees them. A network fault

@@ -110,7 +110,7 @@ struct ProxyLoop {
     }
 
     mutating func end() {
-        for index in connections.indices { abort(index) }
+        for index in connections.indices { closeConnection(index) }
         for listener in listeners { close(listener) }
         close(timer)
     }
@@ -273,12 +273,12 @@ struct ProxyLoop {
         while let parcel = connections[index].toServer.parcels.first, parcel.readyAt <= now {
             if parcel.bytes.isEmpty {
                 // The client is gone, and everything that it sent has arrived.
-                return abort(index)
+                return closeConnection(index)
             }
             guard dial(index) else { return }
             guard let sent = Sockets.write(parcel.bytes, to: connections[index].server) else {
                 // The server has closed: the client learns of it in time.
-                return serverIsGone(index, at: now)
+                return handleServerLoss(index, at: now)
             }
             connections[index].toServer.held -= sent
             guard sent == parcel.bytes.count else {
@@ -299,7 +299,7 @@ struct ProxyLoop {
         if connections[index].server >= 0 { return true }
         guard !connections[index].isDialled, let server = Sockets.connect(to: links[connections[index].link])
         else {
-            serverIsGone(index, at: BootClock.nanoseconds)
+            handleServerLoss(index, at: BootClock.nanoseconds)
             return false
         }
         connections[index].isDialled = true
@@ -308,21 +308,21 @@ struct ProxyLoop {
     }
 
     /// Drops the data for the server. The client sees the end of the connection when the network allows.
-    private mutating func serverIsGone(_ index: Int, at now: Int64) {
+    private mutating func handleServerLoss(_ index: Int, at now: Int64) {
         connections[index].isDialled = true
         if connections[index].server >= 0 { close(connections[index].server) }
         connections[index].server = -1
         connections[index].toServer.parcels = []
         connections[index].toServer.held = 0
-        guard connections[index].client >= 0 else { return abort(index) }
+        guard connections[index].client >= 0 else { return closeConnection(index) }
         guard !connections[index].toClient.isEnding else { return }
         endToClient(index, at: now)
     }
 
     private mutating func deliverToClient(_ index: Int, at now: Int64) {
         while let parcel = connections[index].toClient.parcels.first, parcel.readyAt <= now {
-            if parcel.bytes.isEmpty { return abort(index) }
-            if cutsHere(index, bytes: parcel.bytes) { return }
+            if parcel.bytes.isEmpty { return closeConnection(index) }
+            if cutIfDue(index, bytes: parcel.bytes) { return }
             if connections[index].client >= 0 {
                 guard let sent = Sockets.write(parcel.bytes, to: connections[index].client) else {
                     // The next read finds the end of the client.
@@ -342,7 +342,7 @@ struct ProxyLoop {
     }
 
     /// Ends a connection within these bytes, if that was ordered.
-    private mutating func cutsHere(_ index: Int, bytes: ArraySlice<UInt8>) -> Bool {
+    private mutating func cutIfDue(_ index: Int, bytes: ArraySlice<UInt8>) -> Bool {
         let link = connections[index].link
         guard connections[index].client >= 0, let cut = cuts[link], cut.bytesLeft < bytes.count else { return false }
         cuts[link] = nil
@@ -351,7 +351,7 @@ struct ProxyLoop {
             Sockets.reset(connections[index].client)
             connections[index].client = -1
         }
-        abort(index)
+        closeConnection(index)
         return true
     }
 
@@ -365,14 +365,12 @@ struct ProxyLoop {
             }
         }
         if connections[index].client >= 0 { Sockets.reset(connections[index].client) }
-        // An orderly end, because a reset would drop the data that was just sent.
-        if connections[index].server >= 0 { close(connections[index].server) }
         connections[index].client = -1
-        connections[index].server = -1
-        connections[index].isOver = true
+        // The server gets an orderly end, because a reset would drop the data that was just sent.
+        closeConnection(index)
     }
 
-    private mutating func abort(_ index: Int) {
+    private mutating func closeConnection(_ index: Int) {
         if connections[index].client >= 0 { close(connections[index].client) }
         if connections[index].server >= 0 { close(connections[index].server) }
         connections[index].client = -1

@@ -43,7 +43,6 @@ package final class MySQLServer: LocalSQLServer {
         let server = try MySQLServer(product, keepsKeys: keepsKeys, settings: settings)
         try server.takeData(of: try template(of: product))
         try server.launch()
-        // A server that takes no writes is to become a replica.
         return server
     }
 

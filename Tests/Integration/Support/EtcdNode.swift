@@ -59,11 +59,11 @@ extension EtcdServer: StoreServer {
     func deleteAll() { change([Self.range(EtcdKeys.locks, "request_delete_range")]) }
 
     func fencingCounter(of key: String) -> Int64? {
-        pair(EtcdKeys.number([UInt8](key.utf8))).flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }
+        pair(EtcdKeys.counter([UInt8](key.utf8))).flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }
     }
 
     func setFencingNumber(of key: String, to number: Int64) {
-        setCounter(EtcdKeys.number([UInt8](key.utf8)), number)
+        setCounter(EtcdKeys.counter([UInt8](key.utf8)), number)
     }
 
     func setLowWaterMark(to number: Int64) { setCounter(EtcdKeys.lowWaterMark, number) }

@@ -12,12 +12,12 @@ struct LinkProxyTests {
     private final class Network: Sendable {
         let cluster: LocalCluster
         let proxy: LinkProxy
-        let sights = Locked<[LinkProxy.Sight]>([])
+        let sights = Locked<[LinkProxy.WireEvent]>([])
 
         init() throws {
             cluster = try LocalCluster(nodes: 1)
             proxy = try LinkProxy(links: [LinkSettings(port: cluster.nodes[0].port)])
-            try proxy.start(of: 0, seed: 1, resources: LiveKeys.numbers(1)) { [sights] sight, _ in
+            try proxy.start(of: 0, seed: 1, resources: LiveKeys.resourcesByKey(count: 1)) { [sights] sight, _ in
                 sights.withLock { $0.append(sight) }
             }
         }
@@ -32,7 +32,7 @@ struct LinkProxyTests {
         }
     }
 
-    private static let token = String(repeating: "a", count: LockToken.length)
+    private static let token = String(repeating: "a", count: WireOwnerID.length)
 
     @Test("the proxy passes commands and answers, and records owner IDs")
     func passes() async throws {

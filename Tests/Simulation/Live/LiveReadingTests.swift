@@ -12,7 +12,7 @@ struct LiveReadingTests {
     private struct Story {
         var schedule = Schedule(seed: 1)
         var records: [LiveRecord] = []
-        var looks: [[LiveHistory.Look]] = Array(repeating: [], count: 5)
+        var probes: [[LiveHistory.Probe]] = Array(repeating: [], count: 5)
 
         init() {
             schedule.options.clients = 2
@@ -40,8 +40,8 @@ struct LiveReadingTests {
         }
 
         mutating func look(at moments: [Int64]) {
-            for node in looks.indices {
-                looks[node] += moments.map { LiveHistory.Look(from: time($0), to: time($0) + 1_000) }
+            for node in probes.indices {
+                probes[node] += moments.map { LiveHistory.Probe(from: time($0), to: time($0) + 1_000) }
             }
         }
 
@@ -50,7 +50,7 @@ struct LiveReadingTests {
         }
 
         func verdict() -> LiveVerdict {
-            LiveReading(schedule, start: 0, end: time(10_000), records: records, looks: looks).check()
+            LiveReading(schedule, start: 0, end: time(10_000), records: records, probes: probes).check()
         }
     }
 

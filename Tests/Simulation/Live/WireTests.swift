@@ -63,9 +63,9 @@ struct WireTests {
 
     @Test("an owner ID is found after its key, and the digest of a script is not an owner ID")
     func token() throws {
-        let resources = LiveKeys.numbers(5)
-        func find(_ words: [String]) -> LockToken.Sight? {
-            LockToken.find(in: words.map { Array($0.utf8) }, resources: resources)
+        let resources = LiveKeys.resourcesByKey(count: 5)
+        func find(_ words: [String]) -> WireOwnerID.Match? {
+            WireOwnerID.find(in: words.map { Array($0.utf8) }, resources: resources)
         }
         let found = try #require(find(["EVALSHA", Self.digest, "1", "redlock-live:3", Self.token]))
         #expect(found.ownerID == Self.token)
