@@ -45,12 +45,12 @@ enum LiveCommand {
         return result.isInterrupted || result.outcome.grants == 0 ? .inconclusive : .asExpected
     }
 
-    private static func schedule(_ arguments: Arguments) throws -> Schedule {
+    private static func schedule(_ arguments: Arguments) throws -> FaultSchedule {
         let lines = try DescriptionLines(arguments)
         let sources = ["scenario", "schedule"].filter(arguments.has) + lines.lines.prefix(1).map(\.name)
         guard sources.count <= 1 else { throw UsageError("--\(sources[0]) and --\(sources[1]) cannot be combined") }
         if let name = arguments.value("scenario") {
-            let stretch = try arguments.number("stretch", 1...100, otherwise: Int(Schedule.usualStretch))
+            let stretch = try arguments.number("stretch", 1...100, otherwise: Int(FaultSchedule.usualStretch))
             return try RedlockSim.scenario(name).live(stretch: Int64(stretch))
         }
         guard !arguments.has("stretch") else { throw UsageError("--stretch needs --scenario") }
@@ -62,7 +62,7 @@ enum LiveCommand {
     }
 
     /// Draws the faults of a profile that these servers can have.
-    private static func soak(_ description: RunDescription, arguments: Arguments) throws -> Schedule {
+    private static func soak(_ description: RunDescription, arguments: Arguments) throws -> FaultSchedule {
         var options = SimulationOptions.soak
         // Each transaction waits for the disk, and all servers share this machine.
         if description.settings["store"] != nil {
@@ -72,7 +72,7 @@ enum LiveCommand {
         try description.applySettings(to: &options)
         options.resources = try description.value("locks", default: "\(options.resources)").integer(in: 1...26)
         let profile = try description.setting("locks", to: nil).setting("duration", to: nil).profile()
-        var schedule = try Schedule(soak: description.seed(), options, profile, lasting: description.duration())
+        var schedule = try FaultSchedule(soak: description.seed(), options, profile, lasting: description.duration())
         if !options.stores.isEmpty { schedule = schedule.forStores }
         if arguments.has("compose") { schedule = schedule.forContainers }
         try description.requireSettings(in: schedule)
@@ -83,7 +83,7 @@ enum LiveCommand {
 /// Runs a schedule on this machine, with this program as the client.
 enum LiveRunner {
     static func run(
-        _ schedule: Schedule, on cluster: ComposeCluster? = nil, usesTLS: Bool = false, isQuiet: Bool = false
+        _ schedule: FaultSchedule, on cluster: ComposeCluster? = nil, usesTLS: Bool = false, isQuiet: Bool = false
     ) throws -> LiveResult {
         var setup = LiveRun.Setup(schedule, program: executablePath)
         setup.cluster = cluster

@@ -18,7 +18,7 @@ enum LiveScenarioCommand {
 
     static func run(_ scenarios: [Scenario], arguments: Arguments) throws -> ExitCode {
         let times = try arguments.number("times", 1...1_000, otherwise: 1)
-        let stretch = Int64(try arguments.number("stretch", 1...100, otherwise: Int(Schedule.usualStretch)))
+        let stretch = Int64(try arguments.number("stretch", 1...100, otherwise: Int(FaultSchedule.usualStretch)))
         let jobs = try arguments.number("jobs", 1...64, otherwise: 4)
         for option in RunCommand.outputs.map(\.name) where arguments.has(option) {
             throw UsageError("--live writes no files; use redlock-sim live --scenario NAME --\(option) FILE")

@@ -40,10 +40,10 @@ enum RedlockSim {
         return scenario
     }
 
-    static func schedule(at path: String) throws -> Schedule {
+    static func schedule(at path: String) throws -> FaultSchedule {
         let bytes = try File.read(path)
         do {
-            let schedule = try Schedule(json: JSON(parsing: bytes))
+            let schedule = try FaultSchedule(json: JSON(parsing: bytes))
             _ = try schedule.mutant.map(mutant)
             return schedule
         } catch let error as JSON.ParseError {
@@ -63,7 +63,7 @@ extension Option {
         "mutant", value: .text("NAME"), help: "break this rule; `mutants --list` names the rules")
     static let timeLimit = Option("time-limit", value: .text("TIME"), help: "stop after this time: 60s, 2m")
     static let stretch = Option(
-        "stretch", value: .text("S"), help: "slow real runs down by this factor (\(Schedule.usualStretch))")
+        "stretch", value: .text("S"), help: "slow real runs down by this factor (\(FaultSchedule.usualStretch))")
     static let tls = Option("tls", help: "connect the clients by TLS")
     static let saveFolder = Option("save", value: .outputFolder("FOLDER"), help: "save the schedules of failures")
     static let saveFile = Option(

@@ -31,7 +31,7 @@ enum RunCommand {
             return 0
         })
 
-    static func simulate(_ schedule: Schedule, command: String, arguments: Arguments) throws -> Outcome {
+    static func simulate(_ schedule: FaultSchedule, command: String, arguments: Arguments) throws -> Outcome {
         Console.say(Explanation.lines(schedule))
         var simulation = Simulation(schedule, tracing: arguments.has("trace") || arguments.has("html"))
         let outcome = simulation.run()

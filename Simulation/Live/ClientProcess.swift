@@ -19,7 +19,7 @@ package enum ClientProcess {
             case .number(let seed)? = json["seed"], let simulation = json["schedule"],
             let configuration = json["configuration"].flatMap(ClientConfiguration.init)
         else { throw BadConfiguration() }
-        let schedule = try RedlockSimulation.Schedule(json: simulation)
+        let schedule = try RedlockSimulation.FaultSchedule(json: simulation)
         let options = schedule.options
         let output = Output()
         let nodes = urls.compactMap { if case .string(let url) = $0 { url } else { nil } }
@@ -83,7 +83,7 @@ package enum ClientProcess {
 
     /// The argument with which a client process starts.
     static func configuration(
-        nodes: [String], seed: UInt64, schedule: RedlockSimulation.Schedule, client: ClientConfiguration
+        nodes: [String], seed: UInt64, schedule: RedlockSimulation.FaultSchedule, client: ClientConfiguration
     ) -> String {
         JSON.record([
             "nodes": .array(nodes.map { .string($0) }), "seed": .number(Int64(bitPattern: seed)),

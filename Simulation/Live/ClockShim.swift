@@ -20,7 +20,7 @@ package enum ClockShim {
     }
 }
 
-extension Schedule {
+extension FaultSchedule {
     /// Whether the schedule needs something that only a preloaded library can do.
     var needsClockShim: Bool {
         let kinds: [Fault.Kind] = [

@@ -64,12 +64,12 @@ package struct ComposeCluster: Sendable {
     }
 }
 
-extension Schedule {
+extension FaultSchedule {
     /// The schedule without the faults that containers cannot have.
-    package var forContainers: Schedule { forDurableNodes(without: ComposeCluster.impossible) }
+    package var forContainers: FaultSchedule { forDurableNodes(without: ComposeCluster.impossible) }
 
     /// The schedule for nodes that keep every write, and whose clocks are this machine's.
-    func forDurableNodes(without kinds: Set<Fault.Kind>) -> Schedule {
+    func forDurableNodes(without kinds: Set<Fault.Kind>) -> FaultSchedule {
         var schedule = self
         schedule.faults.removeAll { kinds.contains($0.kind) }
         schedule.options.nodeRates = []

@@ -15,7 +15,7 @@ final class LiveClient: @unchecked Sendable {
     let clock: ClockControl?
     private let program: String
     /// What the process needs of the schedule: its own settings, and when clients take no requests.
-    private var schedule: Schedule
+    private var schedule: FaultSchedule
     private let clientConfiguration: ClientConfiguration
     private let seed: UInt64
     private let view: [Int]
@@ -43,7 +43,7 @@ final class LiveClient: @unchecked Sendable {
     }
 
     init(
-        index: Int, program: String, proxy: LinkProxy, urls: [String], clock: ClockControl?, schedule: Schedule,
+        index: Int, program: String, proxy: LinkProxy, urls: [String], clock: ClockControl?, schedule: FaultSchedule,
         view: [Int],
         reaper: Reaper, onRecord: @escaping @Sendable (LiveRecord) -> Void
     ) {
@@ -52,7 +52,7 @@ final class LiveClient: @unchecked Sendable {
         self.proxy = proxy
         self.urls = urls
         self.clock = clock
-        self.schedule = Schedule(seed: schedule.seed)
+        self.schedule = FaultSchedule(seed: schedule.seed)
         self.schedule.options = schedule.options.asSeen(by: index)
         self.schedule.faults = schedule.faults.filter { $0.kind == .clientCrash && schedule.options.load != nil }
         var configuration = ClientConfiguration(schedule.options, client: index)

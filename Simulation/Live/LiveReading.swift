@@ -5,7 +5,7 @@ internal import RedlockSimulation
 ///
 /// Times of different processes can be compared, because all processes use one clock.
 struct LiveReading {
-    private let schedule: Schedule
+    private let schedule: FaultSchedule
     private let options: SimulationOptions
     private let start: Int64
     private let finish: Int64
@@ -42,7 +42,7 @@ struct LiveReading {
     }
 
     init(
-        _ schedule: Schedule, start: Int64, end: Int64, wall: Int64 = 0, records: [LiveRecord],
+        _ schedule: FaultSchedule, start: Int64, end: Int64, wall: Int64 = 0, records: [LiveRecord],
         probes: [[LiveHistory.Probe]]
     ) {
         self.schedule = schedule

@@ -37,7 +37,7 @@ extension LiveRun {
         return actions.enumerated().sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }.map(\.element)
     }
 
-    private func perform(_ step: Schedule.Step) {
+    private func perform(_ step: FaultSchedule.Step) {
         recordLateness(step.at)
         let client = step.worker / options.workersPerClient
         let worker = step.worker % options.workersPerClient

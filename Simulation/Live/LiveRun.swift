@@ -19,7 +19,7 @@ package struct LiveError: Error, CustomStringConvertible {
 /// It blocks the calling thread.
 package final class LiveRun {
     package struct Setup: Sendable {
-        package var schedule: Schedule
+        package var schedule: FaultSchedule
         /// The program that becomes a client if its first argument is ``ClientProcess/verb``.
         package var program: String
         /// Used instead of servers of our own.
@@ -31,7 +31,7 @@ package final class LiveRun {
         /// Called about once a second.
         package var progress: @Sendable (String) -> Void = { _ in }
 
-        package init(_ schedule: Schedule, program: String) {
+        package init(_ schedule: FaultSchedule, program: String) {
             self.schedule = schedule
             self.program = program
         }
@@ -48,7 +48,7 @@ package final class LiveRun {
     private static let patience: Int64 = 3
 
     let setup: Setup
-    let schedule: Schedule
+    let schedule: FaultSchedule
     let options: SimulationOptions
     let history: LiveHistory
     let tally: LiveTally

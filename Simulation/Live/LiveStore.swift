@@ -52,12 +52,12 @@ extension NodeStore {
     }
 }
 
-extension Schedule {
+extension FaultSchedule {
     /// Faults that only Redis servers of a live run can have.
     private static let needRedis: Set<Fault.Kind> = Set(Fault.Kind.allCases).filter {
         $0.target == .node && ![.nodeKill, .nodePause, .nodeSlow].contains($0) || $0 == .clientClockJump
     }
 
     /// The schedule without the faults that other stores cannot have.
-    package var forStores: Schedule { forDurableNodes(without: Self.needRedis) }
+    package var forStores: FaultSchedule { forDurableNodes(without: Self.needRedis) }
 }

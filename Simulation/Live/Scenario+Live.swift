@@ -7,7 +7,7 @@ extension Scenario {
     }
 
     /// The schedule for a real machine.
-    package func live(stretch: Int64) -> Schedule {
+    package func live(stretch: Int64) -> FaultSchedule {
         schedule.stretched(by: schedule.mayBeStretched ? stretch : 1)
     }
 

@@ -9,7 +9,7 @@ struct FidelityTests {
     private static let seeds: Range<UInt64> = 0..<400
 
     private static func faults(_ profile: Profile) -> [Fault] {
-        seeds.flatMap { Schedule(random: $0, profile: profile).faults }
+        seeds.flatMap { FaultSchedule(random: $0, profile: profile).faults }
     }
 
     @Test("the chaos profile draws each kind of fault, each eviction policy and each handshake defect")
@@ -38,14 +38,14 @@ struct FidelityTests {
         var drawn = 0
         var short = 0
         for seed in Self.seeds {
-            let tolerated = Schedule(random: seed, profile: .tolerated).options
+            let tolerated = FaultSchedule(random: seed, profile: .tolerated).options
             drawn += tolerated.clientSettings.isEmpty ? 0 : 1
             #expect(tolerated.quarantine <= 0, "seed \(seed)")
             for client in 0..<tolerated.clients {
                 #expect(tolerated.ttl(of: client) <= tolerated.ttl)
                 #expect(tolerated.drift(of: client) >= tolerated.driftPartsPerMillion)
             }
-            short += Schedule(random: seed, profile: .amnesia).options.quarantine > 0 ? 1 : 0
+            short += FaultSchedule(random: seed, profile: .amnesia).options.quarantine > 0 ? 1 : 0
         }
         #expect(drawn > 80)
         #expect(short > 5)
@@ -53,8 +53,8 @@ struct FidelityTests {
 
     @Test("maximum holds, maximum attempts, other extensions and bodies are drawn, and take effect")
     func limits() {
-        let schedules = (0..<60).map { Schedule(random: $0, profile: .tolerated) }
-        func marks(_ schedule: Schedule) -> Marks {
+        let schedules = (0..<60).map { FaultSchedule(random: $0, profile: .tolerated) }
+        func marks(_ schedule: FaultSchedule) -> Marks {
             var simulation = Simulation(schedule)
             return simulation.run().marks
         }
@@ -69,7 +69,7 @@ struct FidelityTests {
             {"schema": "redlock-sim/schedule", "version": 1, "seed": 1, "options": {"nodes": 3, "clients": 2},
              "heal_us": 1000, "end_us": 2000, "faults": []}
             """
-        let options = try Schedule(json: JSON(parsing: text)).options
+        let options = try FaultSchedule(json: JSON(parsing: text)).options
         #expect(
             options
                 == {

@@ -4,7 +4,7 @@ import RedlockCore
 
 /// A history written by hand, with three nodes, two clients and one resource. Times are in milliseconds.
 struct HistoryStory {
-    var schedule = Schedule(seed: 1)
+    var schedule = FaultSchedule(seed: 1)
     private var records: [HistoryRecord] = []
     private var attempts: Int32 = 0
     private var keys: [HistoryRecord.Key?] = [nil, nil, nil]

@@ -46,7 +46,7 @@ struct OracleTests {
     @Test("the canary fails in every run")
     func canary() {
         for seed in 0..<5 as Range<UInt64> {
-            var schedule = Schedule(random: seed, profile: .tolerated)
+            var schedule = FaultSchedule(random: seed, profile: .tolerated)
             schedule.mutant = "canary"
             var simulation = Simulation(schedule)
             let outcome = simulation.run()
@@ -73,7 +73,7 @@ struct OracleTests {
     @Test("a free resource that is wanted but never granted is reported once all faults are over")
     func liveness() {
         // The slow network is a setting, not a fault, so no fault is in force.
-        var schedule = Schedule(seed: 1)
+        var schedule = FaultSchedule(seed: 1)
         schedule.options.clients = 1
         schedule.options.scripted = true
         schedule.acquire(0, at: 100, wait: 600_000)
@@ -103,7 +103,7 @@ struct OracleTests {
 
 @Suite("Metamorphic")
 struct MetamorphicTests {
-    private func verdict(_ schedule: Schedule) -> (Verdict, Set<Oracle>) {
+    private func verdict(_ schedule: FaultSchedule) -> (Verdict, Set<Oracle>) {
         var simulation = Simulation(schedule, stopsAtViolation: false)
         let outcome = simulation.run()
         return (outcome.verdict, Set(outcome.violations.map(\.oracle)))

@@ -8,7 +8,7 @@ import Testing
 struct ProgressTests {
     @Test("a run that exceeds its step limit is ended")
     func tooManySteps() throws {
-        let schedule = Schedule(random: 3, profile: .tolerated)
+        let schedule = FaultSchedule(random: 3, profile: .tolerated)
         var whole = Simulation(schedule)
         let steps = whole.run().events
         #expect(whole.outcome.verdict == .held)
@@ -25,7 +25,7 @@ struct ProgressTests {
     @Test("ordinary runs use less than a tenth of the limit", arguments: Profile.allCases)
     func ordinarySimulations(profile: Profile) {
         for seed in seeds(500..<510, quick: 1) {
-            let schedule = Schedule(random: seed, profile: profile)
+            let schedule = FaultSchedule(random: seed, profile: profile)
             var simulation = Simulation(schedule)
             let outcome = simulation.run()
             #expect(outcome.events * 10 <= schedule.stepLimit, "seed \(seed): \(outcome.events) steps")
@@ -34,7 +34,7 @@ struct ProgressTests {
 
     @Test("the limit grows with the time, the workers, the nodes and the faults")
     func limit() {
-        let schedule = Schedule(seed: 1)
+        let schedule = FaultSchedule(seed: 1)
         let limit = schedule.stepLimit
         var other = schedule
         other.endAt *= 2
@@ -47,7 +47,7 @@ struct ProgressTests {
         #expect(other.stepLimit > limit)
         other = schedule
         other.faults = [Fault(.nodeKill, at: 0, nodes: [0], for: 1)]
-        #expect(other.stepLimit == limit + Schedule.stepsPerFault)
+        #expect(other.stepLimit == limit + FaultSchedule.stepsPerFault)
     }
 
     @Test("the recorder keeps the last directives, oldest first")

@@ -31,7 +31,8 @@ struct RegressionTests {
         let files = Self.files()
         #expect(!files.isEmpty)
         for name in files {
-            let schedule = try Schedule(json: JSON(parsing: try #require(Folder.text(of: Self.folder + "/" + name))))
+            let schedule = try FaultSchedule(
+                json: JSON(parsing: try #require(Folder.text(of: Self.folder + "/" + name))))
             var simulation = Simulation(schedule)
             #expect(
                 simulation.run().verdict == (Self.outsideGuarantee.contains(name) ? .inconclusive : .held), "\(name)")

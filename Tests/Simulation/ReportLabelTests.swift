@@ -29,7 +29,7 @@ struct ReportLabelTests {
 
     @Test("name every fault, and do not overlap", .enabled(if: hasNode, "Node.js is not installed"))
     func overlap() throws {
-        let schedule = Schedule(random: 2, profile: .clock)
+        let schedule = FaultSchedule(random: 2, profile: .clock)
         var simulation = Simulation(schedule, tracing: true)
         let outcome = simulation.run()
         let folder = try TemporaryFolder()

@@ -10,9 +10,9 @@ struct ScheduleTests {
     @Test("are unchanged by a round trip through JSON, and run the same", arguments: Profile.allCases)
     func roundTrip(profile: Profile) throws {
         for seed in seeds(0..<25, quick: 5) {
-            let schedule = Schedule(random: seed, profile: profile)
+            let schedule = FaultSchedule(random: seed, profile: profile)
             let text = schedule.json.pretty
-            let back = try Schedule(json: JSON(parsing: text))
+            let back = try FaultSchedule(json: JSON(parsing: text))
             #expect(back == schedule, "seed \(seed)")
             #expect(back.json.pretty == text)
         }
@@ -21,7 +21,7 @@ struct ScheduleTests {
     @Test("of scenarios are unchanged by a round trip through JSON")
     func scenariosRoundTrip() throws {
         for scenario in Scenario.all {
-            #expect(try Schedule(json: JSON(parsing: scenario.schedule.json.text)) == scenario.schedule)
+            #expect(try FaultSchedule(json: JSON(parsing: scenario.schedule.json.text)) == scenario.schedule)
         }
     }
 
@@ -38,7 +38,7 @@ struct ScheduleTests {
 
     @Test("a minimal schedule is enough")
     func minimal() throws {
-        let schedule = try Schedule(json: JSON(parsing: Self.text()))
+        let schedule = try FaultSchedule(json: JSON(parsing: Self.text()))
         #expect(schedule.options.nodes == 3)
     }
 
@@ -118,7 +118,7 @@ struct ScheduleTests {
         ])
     func badInput(text: String, expected: String) {
         do {
-            _ = try Schedule(json: JSON(parsing: text))
+            _ = try FaultSchedule(json: JSON(parsing: text))
             Issue.record("it was taken: \(text.prefix(200))")
         } catch let error as JSON.ParseError {
             #expect(error.description.contains(expected), "\(error)")
@@ -146,18 +146,18 @@ struct ScheduleTests {
         #expect(small.options.clients <= 2)
         var simulation = Simulation(small)
         #expect(simulation.run().worst?.oracle == shrinker.oracle)
-        #expect(try Schedule(json: JSON(parsing: small.json.text)) == small)
+        #expect(try FaultSchedule(json: JSON(parsing: small.json.text)) == small)
     }
 
     @Test("a schedule can be read again after all of it is shrunk away", arguments: Profile.allCases)
     func shrunkIsReadable(profile: Profile) throws {
         for seed in 0..<4 as Range<UInt64> {
-            var schedule = Schedule(random: seed, profile: profile)
+            var schedule = FaultSchedule(random: seed, profile: profile)
             schedule.mutant = "canary"
             (schedule.faults, schedule.healAt, schedule.endAt) = ([], 1_000, 1_000)
             var shrinker = try #require(Shrinker(schedule))
             shrinker.shrink()
-            #expect(try Schedule(json: JSON(parsing: shrinker.schedule.json.text)) == shrinker.schedule)
+            #expect(try FaultSchedule(json: JSON(parsing: shrinker.schedule.json.text)) == shrinker.schedule)
         }
     }
 
@@ -201,7 +201,7 @@ struct ScheduleTests {
 
     @Test("an operator corrects a bad number only if it has been the same for a TTL")
     func correction() {
-        let (options, bad) = (SimulationOptions(), Schedule.badCounters[0])
+        let (options, bad) = (SimulationOptions(), FaultSchedule.badCounters[0])
         var fault = Fault(.nodeBadCounter, at: 0, nodes: [0]).with(amount: bad)
         func correction(of number: Int64, also others: [Fault] = []) -> Int64? {
             fault.correction(on: 0, of: [number, 7, 7, 8, 0], among: [fault] + others, options: options)

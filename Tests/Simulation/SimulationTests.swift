@@ -9,8 +9,8 @@ struct SimulationTests {
     @Test("repeats every draw and every event for the same schedule", arguments: Profile.allCases)
     func isDeterministic(profile: Profile) {
         for seed in seeds(0..<2, quick: 1) {
-            var one = Simulation(Schedule(random: seed, profile: profile))
-            var other = Simulation(Schedule(random: seed, profile: profile))
+            var one = Simulation(FaultSchedule(random: seed, profile: profile))
+            var other = Simulation(FaultSchedule(random: seed, profile: profile))
             #expect(one.run().hash == other.run().hash, "seed \(seed)")
         }
     }
@@ -18,8 +18,8 @@ struct SimulationTests {
     @Test("behaves the same with and without tracing")
     func tracingChangesNothing() {
         for seed in seeds(0..<6, quick: 1) {
-            var quiet = Simulation(Schedule(random: seed, profile: .chaos))
-            var traced = Simulation(Schedule(random: seed, profile: .chaos), tracing: true)
+            var quiet = Simulation(FaultSchedule(random: seed, profile: .chaos))
+            var traced = Simulation(FaultSchedule(random: seed, profile: .chaos), tracing: true)
             #expect(quiet.run().hash == traced.run().hash, "seed \(seed)")
             #expect(!traced.trace.isEmpty)
         }
@@ -28,7 +28,9 @@ struct SimulationTests {
     @Test("holds with tolerated seeds, and grants locks in them")
     func smallSweep() {
         var tally = SweepTotals()
-        for seed in seeds(0..<30, quick: 10) { Sweep.run(Schedule(random: seed, profile: .tolerated), into: &tally) }
+        for seed in seeds(0..<30, quick: 10) {
+            Sweep.run(FaultSchedule(random: seed, profile: .tolerated), into: &tally)
+        }
         #expect(
             tally.violated.isEmpty, "\(tally.violated.first.map { "seed \($0.schedule.seed): \($0.violation)" } ?? "")")
         // If a node forgets its numbers after its locks have expired, no lock is at fault.
@@ -39,7 +41,9 @@ struct SimulationTests {
     @Test("has no violation without a broken assumption", arguments: Profile.allCases)
     func everyProfile(profile: Profile) {
         var tally = SweepTotals()
-        for seed in seeds(1_000..<1_002, quick: 1) { Sweep.run(Schedule(random: seed, profile: profile), into: &tally) }
+        for seed in seeds(1_000..<1_002, quick: 1) {
+            Sweep.run(FaultSchedule(random: seed, profile: profile), into: &tally)
+        }
         #expect(
             tally.violated.isEmpty, "\(tally.violated.first.map { "seed \($0.schedule.seed): \($0.violation)" } ?? "")")
     }
@@ -47,7 +51,7 @@ struct SimulationTests {
     @Test("shows overlaps if assumptions are broken, and names the assumption")
     func chaosBreaks() {
         var tally = SweepTotals()
-        for seed in seeds(0..<30, quick: 10) { Sweep.run(Schedule(random: seed, profile: .chaos), into: &tally) }
+        for seed in seeds(0..<30, quick: 10) { Sweep.run(FaultSchedule(random: seed, profile: .chaos), into: &tally) }
         #expect(!tally.inconclusive.isEmpty)
         #expect(tally.inconclusive.allSatisfy { $0.violation.violatedAssumption != nil })
     }

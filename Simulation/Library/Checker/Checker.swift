@@ -68,7 +68,7 @@ package struct Checker: Sendable {
     let isTracing: Bool
 
     package init(
-        _ schedule: Schedule, evidence: Evidence = .everything, tracing: Bool = false
+        _ schedule: FaultSchedule, evidence: Evidence = .everything, tracing: Bool = false
     ) {
         options = schedule.options
         faults = schedule.faults

@@ -91,7 +91,7 @@ extension Checker {
     }
 
     /// Requests that come at a rate count from their arrival, even if no client gets to ask for their lock.
-    mutating func expectArrivals(of schedule: Schedule) {
+    mutating func expectArrivals(of schedule: FaultSchedule) {
         guard let load = options.load, load.interval != nil else { return }
         for request in load.requests(in: schedule) {
             checks.add(.requestArrival, subject: request.resource, at: request.at)

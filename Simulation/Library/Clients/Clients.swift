@@ -15,7 +15,7 @@ struct Clients {
     var workers: [Worker] = []
     /// All writes of workers, planned, under way or arrived.
     var writes: [PendingWrite] = []
-    let schedule: Schedule
+    let schedule: FaultSchedule
     let options: SimulationOptions
     let mutant: Mutant?
     /// All requests of each worker, if there is a ``Load``.
@@ -36,7 +36,7 @@ struct Clients {
     /// Whether the end of the run is planned because its workers have got their locks again.
     var isEnding = false
 
-    init(_ schedule: Schedule, mutant: Mutant?, tracing: Bool) {
+    init(_ schedule: FaultSchedule, mutant: Mutant?, tracing: Bool) {
         self.schedule = schedule
         self.mutant = mutant
         options = schedule.options
@@ -159,7 +159,7 @@ extension Clients {
     }
 
     /// Follows a step of a scenario's script.
-    private mutating func follow(_ step: Schedule.Step, network: inout Network, timeline: inout Timeline) {
+    private mutating func follow(_ step: FaultSchedule.Step, network: inout Network, timeline: inout Timeline) {
         let ttl = step.ttl > 0 ? step.ttl : options.ttl(of: workers[step.worker].client)
         switch step.action {
         case .acquire:

@@ -19,7 +19,7 @@ struct Cluster: Sendable {
     var deposed: [SimulatedNode?]
     let options: SimulationOptions
 
-    init(_ schedule: Schedule) {
+    init(_ schedule: FaultSchedule) {
         options = schedule.options
         deposed = Array(repeating: nil, count: options.nodes)
         let keepsJournal =

@@ -39,7 +39,7 @@ extension RunDescription {
         options.load = load
         options.hold = load.work.upperBound
         options.workersPerClient = try workersPerClient(for: load, options: options)
-        options.checkToWrite = Schedule.microseconds(min(Load.longestStep, options.ttl / 20))
+        options.checkToWrite = FaultSchedule.microseconds(min(Load.longestStep, options.ttl / 20))
         guard load.kind == .requests else {
             try refuse(["locks"], because: "a \(load.kind) has one lock; use --workload requests")
             // A fixed quarantine treats jobs like requests.

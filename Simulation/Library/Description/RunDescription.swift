@@ -3,7 +3,7 @@ package import RedlockCommandSupport
 /// A run as its user describes it: lines of a name and a value, from options or from a file.
 ///
 /// A line is a ``RunSetting``, or a ``FaultDescription`` under `at` or `every`. The rule: *every line is applied or refused.* A
-/// description decides its ``Schedule`` completely, so ``command(_:)`` reproduces the run. Sweeps and experiments only replace
+/// description decides its ``FaultSchedule`` completely, so ``command(_:)`` reproduces the run. Sweeps and experiments only replace
 /// lines.
 package struct RunDescription: Sendable {
     package typealias Line = (name: String, value: String)
@@ -61,10 +61,10 @@ package struct RunDescription: Sendable {
 // MARK: - The schedule
 
 extension RunDescription {
-    package func schedule() throws -> Schedule {
+    package func schedule() throws -> FaultSchedule {
         guard settings["profile"] == nil else { return try randomSchedule() }
         try refuse(["mutant"], because: "it needs --profile")
-        var schedule = Schedule(seed: try seed())
+        var schedule = FaultSchedule(seed: try seed())
         schedule.options = try simulationOptions()
         schedule.endAt = try duration()
         schedule.healAt = schedule.endAt
@@ -158,8 +158,8 @@ extension RunDescription {
         return try value("profile", default: Profile.tolerated.rawValue).choice()
     }
 
-    private func randomSchedule() throws -> Schedule {
-        var schedule = try Schedule(random: seed(), profile: profile()) { options in
+    private func randomSchedule() throws -> FaultSchedule {
+        var schedule = try FaultSchedule(random: seed(), profile: profile()) { options in
             try applySettings(to: &options)
             options.leaveTimeForRoundTrips()
         }
@@ -170,7 +170,7 @@ extension RunDescription {
     }
 
     /// Throws if a profile or a mutant has overridden a given setting.
-    package func requireSettings(in schedule: Schedule) throws {
+    package func requireSettings(in schedule: FaultSchedule) throws {
         var options = schedule.options
         try applySettings(to: &options)
         guard options != schedule.options else { return }

@@ -50,7 +50,7 @@ struct RunSetting: Sendable {
             name: "latency", placeholder: "TIME", defaultValue: "1ms", help: "mean round trip; varies by up to 50 %"
         ) { value, options in
             // The mean round trip of a link is three times the delay, plus the jitter.
-            options.delay = Schedule.microseconds(try value.time(atLeast: Format.millisecond / 10) / 4)
+            options.delay = FaultSchedule.microseconds(try value.time(atLeast: Format.millisecond / 10) / 4)
             options.jitter = options.delay
         },
     ]

@@ -48,7 +48,7 @@ package struct SettingValue: Sendable {
         if let time = words[text] { return time }
         let sign: Int64 = text.hasPrefix("-") ? -1 : 1
         let time = Duration(argument: String(text.trimmingPrefix(sign < 0 ? "-" : "+")))
-            .map { sign * Schedule.microseconds(Int64($0.attoseconds / 1_000_000_000)) }
+            .map { sign * FaultSchedule.microseconds(Int64($0.attoseconds / 1_000_000_000)) }
         guard let time, time == 0 || text.last?.isLetter == true, (least...most).contains(time) else {
             let range = "a time from \(Format.argument(least)) to \(Format.argument(most)), with a unit: ms, s, m or h"
             throw error(expected: (words.keys.sorted() + [range]).alternatives)
@@ -83,6 +83,6 @@ package struct SettingValue: Sendable {
         guard let events = Double(count), let period, case let interval = period / .nanoseconds(1) / events,
             (100_000...Double(Self.longestTime)).contains(interval)
         else { throw error(expected: "a rate from 1/24h to 10000/s, such as 20/s or 1/5m") }
-        return Schedule.microseconds(Int64(interval.rounded()))
+        return FaultSchedule.microseconds(Int64(interval.rounded()))
     }
 }

@@ -3,7 +3,7 @@
 /// Each message of the run is a point at which the next deviation can happen. A bound on the number of deviations keeps the tree
 /// finite (delay bounding: Emmi, Qadeer and Rakamarić 2011). A deviation is an ordinary fault or step, so each branch can be replayed.
 package struct Branch: Sendable {
-    package private(set) var schedule: Schedule
+    package private(set) var schedule: FaultSchedule
     /// The time of the last deviation. Later ones are not before it, so no set of them is tried in two orders.
     private var last: Int64 = 0
 
@@ -43,7 +43,7 @@ package struct Branch: Sendable {
 
     private enum Deviation: Hashable {
         case fault(Fault)
-        case step(Schedule.Step)
+        case step(FaultSchedule.Step)
     }
 
     private func adding(_ deviation: Deviation) -> Branch {
@@ -84,8 +84,8 @@ package struct Branch: Sendable {
         case .reply:
             // After a pause, timers and answers are due together.
             let pauses = [SmallSimulation.nodeTimeout * 2, SmallSimulation.ttl].map { fault(.clientPause, for: $0) }
-            let steps = [Schedule.Step.Action.cancel, .extend, .release].map {
-                Schedule.Step($0, at: time, worker: record.client)
+            let steps = [FaultSchedule.Step.Action.cancel, .extend, .release].map {
+                FaultSchedule.Step($0, at: time, worker: record.client)
             }
             return (late(.toClient) + pauses + [fault(.clientCrash, for: 10)]).map(Deviation.fault)
                 + steps.map(Deviation.step)

@@ -18,14 +18,14 @@ extension Array {
 
 /// Makes a failing schedule smaller: removes everything that is not needed for the same oracle to fail.
 package struct Shrinker {
-    package private(set) var schedule: Schedule
+    package private(set) var schedule: FaultSchedule
     package let oracle: Oracle
     private let isExplained: Bool
     package private(set) var runs = 0
     private let budget: Int
 
     /// Nil if the schedule does not fail at all.
-    package init?(_ schedule: Schedule, budget: Int = 3_000) {
+    package init?(_ schedule: FaultSchedule, budget: Int = 3_000) {
         guard let worst = schedule.simulate().worst else { return nil }
         self.schedule = schedule
         oracle = worst.oracle
@@ -34,7 +34,7 @@ package struct Shrinker {
     }
 
     package mutating func shrink() {
-        var before: Schedule
+        var before: FaultSchedule
         repeat {
             before = schedule
             truncate()
@@ -47,7 +47,7 @@ package struct Shrinker {
     }
 
     /// Keeps a candidate if it fails in the same way. Returns whether it does.
-    private mutating func keep(_ candidate: Schedule) -> Bool {
+    private mutating func keep(_ candidate: FaultSchedule) -> Bool {
         guard runs < budget, candidate != schedule else { return false }
         runs += 1
         var simulation = Simulation(candidate)

@@ -1,7 +1,7 @@
 /// A run with two clients and one resource, small enough to try every deviation from its natural run.
 package struct SmallSimulation: Sendable {
     package let name: String
-    package let schedule: Schedule
+    package let schedule: FaultSchedule
 
     /// TCP sends again after 200 ms and after 600 ms: later than the node timeout, and later than the TTL.
     static let ttl: Int64 = 500
@@ -25,8 +25,8 @@ package struct SmallSimulation: Sendable {
         ]
     }
 
-    private init(_ name: String, nodes: Int, _ script: (inout Schedule) -> Void) {
-        var schedule = Schedule(seed: 1)
+    private init(_ name: String, nodes: Int, _ script: (inout FaultSchedule) -> Void) {
+        var schedule = FaultSchedule(seed: 1)
         schedule.options.nodes = nodes
         schedule.options.clients = 2
         schedule.options.scripted = true
@@ -43,7 +43,7 @@ package struct SmallSimulation: Sendable {
     }
 }
 
-extension Schedule {
+extension FaultSchedule {
     /// Both clients ask at almost the same time, and release after a while.
     fileprivate mutating func contend() {
         for client in 0..<2 {

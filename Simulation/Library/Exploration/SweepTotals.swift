@@ -29,10 +29,10 @@ package struct SweepTotals: Sendable {
     package var hash: UInt64 = 0
 
     package struct Failure: Sendable {
-        package let schedule: Schedule
+        package let schedule: FaultSchedule
         package let violation: Violation
 
-        package init(schedule: Schedule, violation: Violation) {
+        package init(schedule: FaultSchedule, violation: Violation) {
             self.schedule = schedule
             self.violation = violation
         }
@@ -40,7 +40,7 @@ package struct SweepTotals: Sendable {
 
     package init() {}
 
-    package mutating func add(_ schedule: Schedule, outcome: Outcome) {
+    package mutating func add(_ schedule: FaultSchedule, outcome: Outcome) {
         runs += 1
         if !outcome.measurements.overlaps.isEmpty { seedsWithOverlap.append(schedule.seed) }
         grants += outcome.grants

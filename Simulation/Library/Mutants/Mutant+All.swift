@@ -24,7 +24,7 @@ extension Mutant {
     /// A mutant that changes the code of the library. Its patches are in ``Patch/path``.
     static func patched(
         _ name: String, summary: String, killedBy oracles: [Oracle],
-        workload: @escaping @Sendable (inout Schedule) -> Void = { _ in }
+        workload: @escaping @Sendable (inout FaultSchedule) -> Void = { _ in }
     ) -> Mutant {
         var mutant = Mutant(name, summary: summary, killedBy: oracles)
         mutant.isPatch = true

@@ -55,10 +55,10 @@ extension Mutant {
     }
 }
 
-extension Schedule {
+extension FaultSchedule {
     /// Replaces the run by that of a scenario: two scripted clients, a TTL of 6 s, and nodes that persist nothing.
     mutating func script(nodes: Int = 1) {
-        self = Schedule(seed: seed)
+        self = FaultSchedule(seed: seed)
         options.nodes = nodes
         options.clients = 2
         options.scripted = true

@@ -121,7 +121,7 @@ extension Mutant {
     }
 }
 
-extension Schedule {
+extension FaultSchedule {
     /// Restarts all nodes at once for a part of a TTL, again and again.
     mutating func restartAllDuringJobs() {
         use(as: .kept)

@@ -30,7 +30,7 @@ package struct Mutant: Sendable {
     /// The mistake with which the list of nodes is changed.
     var rollout: Rollout.Mistake?
     /// Adapts the runs of the workload, which start from the tolerated profile.
-    package var workload: @Sendable (inout Schedule) -> Void = { _ in }
+    package var workload: @Sendable (inout FaultSchedule) -> Void = { _ in }
 
     init(_ name: String, summary: String, killedBy oracles: [Oracle]) {
         self.name = name

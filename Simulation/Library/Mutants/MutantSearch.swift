@@ -12,8 +12,8 @@ package struct MutantSearch: Sendable {
     }
 
     /// The seed's run, with the mutant or with the library as it ships.
-    package func schedule(_ seed: UInt64, isBroken: Bool) -> Schedule {
-        var schedule = Schedule(random: seed, profile: .tolerated)
+    package func schedule(_ seed: UInt64, isBroken: Bool) -> FaultSchedule {
+        var schedule = FaultSchedule(random: seed, profile: .tolerated)
         // Mutants of fencing tokens add such faults themselves. In the runs of other mutants, these faults would
         // hide kills.
         schedule.removeCounterFaults()

@@ -1,7 +1,7 @@
 /// Describes schedules in sentences.
 package enum Explanation {
     /// The deployment, the lock and the workload.
-    package static func setup(of schedule: Schedule) -> [String] {
+    package static func setup(of schedule: FaultSchedule) -> [String] {
         let options = schedule.options
         let stores = NodeStore.allCases.filter(options.has).map {
             $0 == .redis ? "redis with persistence \(options.persistence.rawValue)" : $0.rawValue
@@ -30,7 +30,7 @@ package enum Explanation {
     }
 
     /// The setup, and the first faults and steps in order of time.
-    package static func lines(_ schedule: Schedule, events limit: Int = 12) -> [String] {
+    package static func lines(_ schedule: FaultSchedule, events limit: Int = 12) -> [String] {
         let events =
             schedule.faults.map { ($0.at, $0.sentence) }
             + schedule.script.map { ($0.at, $0.sentence(schedule.options)) }
@@ -40,7 +40,7 @@ package enum Explanation {
     }
 }
 
-extension Schedule.Step {
+extension FaultSchedule.Step {
     fileprivate func sentence(_ options: SimulationOptions) -> String {
         let client = "\(client: worker / options.workersPerClient)"
         let terms = [("TTL", ttl), ("wait", wait), ("maximum hold", maximumHold)].filter { $1 > 0 }

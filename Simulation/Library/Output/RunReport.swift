@@ -3,13 +3,13 @@ package import RedlockJSON
 
 /// The result of one run, simulated or real. It says what happened before it says whose fault that is.
 package struct RunReport: Sendable {
-    package let schedule: Schedule
+    package let schedule: FaultSchedule
     package let outcome: Outcome
     package let trace: [TraceRecord]
     /// The command line that repeats the run.
     let command: String
 
-    package init(_ schedule: Schedule, outcome: Outcome, trace: [TraceRecord], command: String) {
+    package init(_ schedule: FaultSchedule, outcome: Outcome, trace: [TraceRecord], command: String) {
         self.schedule = schedule
         self.outcome = outcome
         self.trace = trace

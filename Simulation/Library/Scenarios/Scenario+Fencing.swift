@@ -136,7 +136,7 @@ extension Scenario {
     }
 }
 
-extension Schedule {
+extension FaultSchedule {
     mutating func fenceAll() {
         options.fencedClients = options.clients
     }

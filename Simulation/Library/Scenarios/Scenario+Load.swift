@@ -10,37 +10,37 @@ extension Scenario {
             Scenario(
                 "burst",
                 summary: "more locks are asked for at once than the nodes answer in a node timeout; all are granted",
-                grants: Schedule.crowd, losses: 0, simulatedOnly: reason
+                grants: FaultSchedule.crowd, losses: 0, simulatedOnly: reason
             ) { $0.askAtOnce() },
             Scenario(
                 "many-leases",
                 summary: "leases that were acquired together are kept by nodes that cannot extend them together",
-                grants: Schedule.crowd, losses: 0, simulatedOnly: reason
+                grants: FaultSchedule.crowd, losses: 0, simulatedOnly: reason
             ) { $0.holdMany() },
             Scenario(
                 "extension-in-burst",
                 summary: "an extension is due while many acquires wait for the nodes; it goes first",
-                grants: Schedule.crowd, losses: 0, simulatedOnly: reason
+                grants: FaultSchedule.crowd, losses: 0, simulatedOnly: reason
             ) { $0.extendInBurst() },
             Scenario(
                 "acquires-beside-leases",
                 summary:
                     "the nodes cannot extend all leases at every third of the TTL; new requests are granted, and no lease is lost",
-                grants: Schedule.crowd, losses: 0, seconds: 12, simulatedOnly: reason
+                grants: FaultSchedule.crowd, losses: 0, seconds: 12, simulatedOnly: reason
             ) { $0.askBesideLeases() },
             Scenario(
                 "urgent-extensions",
                 summary: "the nodes have no time for acquires beside the extensions; the acquires wait",
-                grants: Schedule.crowd, losses: 0, simulatedOnly: reason
+                grants: FaultSchedule.crowd, losses: 0, simulatedOnly: reason
             ) { $0.askBesideUrgentLeases() },
             Scenario(
                 "slow-turns",
                 summary: "a client writes each command later than a node timeout after its decision; all are granted",
-                grants: Schedule.crowd, losses: 0, simulatedOnly: "a real client has no delay that can be set"
+                grants: FaultSchedule.crowd, losses: 0, simulatedOnly: "a real client has no delay that can be set"
             ) { $0.writeLate() },
             Scenario(
                 "starved-client", summary: "a client with many leases runs for a tenth of the time; no lease is lost",
-                grants: Schedule.crowd, losses: 0, seconds: 12, simulatedOnly: reason
+                grants: FaultSchedule.crowd, losses: 0, seconds: 12, simulatedOnly: reason
             ) { $0.starve() },
         ]
     }
@@ -76,7 +76,7 @@ extension Mutant {
     }
 }
 
-extension Schedule {
+extension FaultSchedule {
     fileprivate static let crowd = 24
 
     /// Replaces the run with that of a scenario, and keeps the seed.

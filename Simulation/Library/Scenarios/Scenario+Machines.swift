@@ -198,7 +198,7 @@ extension Scenario {
     }
 }
 
-extension Schedule {
+extension FaultSchedule {
     /// Stops the machine of client 0, which holds the lock, for longer than the TTL. Client 1 gets the lock. Client 0
     /// tries to write after its engine has run again.
     fileprivate mutating func stopHolder(wallIsRightAfter delay: Int64 = 0) {

@@ -213,7 +213,7 @@ extension Scenario {
                 $0.options.quarantine = SimulationOptions.milliseconds(3_000)
                 $0.acquire(0, at: 100)
                 $0.fault(.nodeFailover, at: 300, nodes: [0], amount: 250)
-                $0.fault(.nodeErrors, at: 300, nodes: [0], for: 5_000, text: Schedule.errors[0])
+                $0.fault(.nodeErrors, at: 300, nodes: [0], for: 5_000, text: FaultSchedule.errors[0])
                 $0.acquire(1, at: 1_500, wait: 6_000)
             },
             Scenario(

@@ -56,8 +56,8 @@ extension Scenario {
             Scenario(
                 "error-replies", summary: "three nodes answer with errors for a second", grants: 1, marks: [.errorReply]
             ) {
-                $0.fault(.nodeErrors, at: 90, nodes: [0, 1], for: 1_000, text: Schedule.errors[2])
-                $0.fault(.nodeErrors, at: 90, nodes: [2], for: 1_000, text: Schedule.errors[0])
+                $0.fault(.nodeErrors, at: 90, nodes: [0, 1], for: 1_000, text: FaultSchedule.errors[2])
+                $0.fault(.nodeErrors, at: 90, nodes: [2], for: 1_000, text: FaultSchedule.errors[0])
                 $0.acquire(0, at: 100, wait: 3_000)
             },
         ]
@@ -188,7 +188,7 @@ extension Scenario {
     private static let keepsList = "the clients of a real run keep their list of nodes"
 }
 
-extension Schedule {
+extension FaultSchedule {
     /// Client 0 gets both lists at 1 s and the new one at 7 s; client 1 gets them at 3 s and at 10 s. Each of them
     /// tries to get the lock while the other has it by another list.
     fileprivate mutating func changeList() {

@@ -62,7 +62,7 @@ extension Scenario {
     }
 }
 
-extension Schedule {
+extension FaultSchedule {
     fileprivate mutating func restoreDatabase(age: Int64) {
         options.stores = [.postgresql]
         holdBareMajority()

@@ -18,7 +18,7 @@ package struct Scenario: Sendable {
     package var losses: Int?
     /// The situations that the run must reach.
     package var marks: [Mark] = []
-    package var schedule: Schedule
+    package var schedule: FaultSchedule
     /// Why the scenario cannot be run with real servers; nil if it can.
     package var simulatedOnly: String?
 
@@ -54,9 +54,9 @@ extension Scenario {
     /// Nothing happens except the script.
     init(
         _ name: String, summary: String, expected: Expectation = .held, grants: Int? = nil, losses: Int? = nil,
-        marks: [Mark] = [], seconds: Int64 = 8, simulatedOnly: String? = nil, _ make: (inout Schedule) -> Void
+        marks: [Mark] = [], seconds: Int64 = 8, simulatedOnly: String? = nil, _ make: (inout FaultSchedule) -> Void
     ) {
-        var schedule = Schedule(seed: 1)
+        var schedule = FaultSchedule(seed: 1)
         schedule.options.clients = 2
         schedule.options.scripted = true
         schedule.healAt = 0
@@ -74,7 +74,7 @@ extension Scenario {
     }
 }
 
-extension Schedule {
+extension FaultSchedule {
     /// Adds an acquire. Times are in milliseconds here, possibly with a fraction.
     mutating func acquire(
         _ worker: Int, at time: Double, wait: Int64 = 0, autoRenew: Bool = false, maximumHold: Int64 = 0,

@@ -25,7 +25,7 @@ package struct Load: Hashable, Sendable {
     package let end: Int64
 
     /// When requests arrive, and for which lock. Without a rate, these are only the first request of each client.
-    func requests(in schedule: Schedule) -> [Arrival] {
+    func requests(in schedule: FaultSchedule) -> [Arrival] {
         let options = schedule.options
         var random = Randomness(seed: schedule.seed, purpose: .workload, index: -1)
         // Without a rate, the first client has connected and won before the next one asks.
@@ -40,7 +40,7 @@ package struct Load: Hashable, Sendable {
     }
 
     /// The requests of each worker. As behind a load balancer, they go in turn to the clients that are not killed.
-    package func arrivals(in schedule: Schedule) -> [Arrivals] {
+    package func arrivals(in schedule: FaultSchedule) -> [Arrivals] {
         let options = schedule.options
         var arrivals = Array(repeating: Arrivals(repeats: interval == nil), count: options.workers)
         let crashes = schedule.faults.filter { $0.kind == .clientCrash && interval != nil }

@@ -82,7 +82,7 @@ extension NodeSet {
     }
 }
 
-extension Schedule {
+extension FaultSchedule {
     /// Changes the list of nodes in a run without other faults. The lists share one node, or none.
     mutating func changeNodes() {
         var random = Randomness(seed: seed, purpose: .test)

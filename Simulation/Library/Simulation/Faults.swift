@@ -10,7 +10,7 @@ struct Faults: Sendable {
     /// The settings that apply again after a fault.
     private let options: SimulationOptions
 
-    init(_ schedule: Schedule) {
+    init(_ schedule: FaultSchedule) {
         faults = schedule.faults
         options = schedule.options
     }

@@ -67,7 +67,7 @@ package struct Randomness: RandomNumberGenerator, Sendable {
         var time: Int64 = 0
         repeat {
             let uniform = Double(within(1...1 << 32)) / Double(1 << 32)
-            time += Schedule.microseconds(Int64(-log(uniform) * Double(meanInterval)))
+            time += FaultSchedule.microseconds(Int64(-log(uniform) * Double(meanInterval)))
             times.append(time)
         } while time < end
         return times.dropLast()

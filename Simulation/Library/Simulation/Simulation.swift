@@ -9,7 +9,7 @@
 /// - ``Faults``: how the faults of the schedule change the other parts;
 /// - ``ProtectedResource``: where the holders of locks write.
 package struct Simulation {
-    package let schedule: Schedule
+    package let schedule: FaultSchedule
     var timeline: Timeline
     var clients: Clients
     var network: Network
@@ -23,7 +23,7 @@ package struct Simulation {
     var stepLimit: Int
 
     package init(
-        _ schedule: Schedule, tracing: Bool = false, stopsAtViolation: Bool = true
+        _ schedule: FaultSchedule, tracing: Bool = false, stopsAtViolation: Bool = true
     ) {
         self.schedule = schedule
         // The measurements of a user's workload must cover the whole run.
@@ -116,7 +116,7 @@ package struct Simulation {
     }
 }
 
-extension Schedule {
+extension FaultSchedule {
     package func simulate() -> Outcome {
         var simulation = Simulation(self)
         return simulation.run()

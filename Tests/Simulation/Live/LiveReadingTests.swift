@@ -10,7 +10,7 @@ struct LiveReadingTests {
     private static func time(_ milliseconds: Int64) -> Int64 { milliseconds * 1_000_000 }
 
     private struct Story {
-        var schedule = Schedule(seed: 1)
+        var schedule = FaultSchedule(seed: 1)
         var records: [LiveRecord] = []
         var probes: [[LiveHistory.Probe]] = Array(repeating: [], count: 5)
 

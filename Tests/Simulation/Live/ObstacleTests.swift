@@ -11,7 +11,7 @@ struct ObstacleTests {
             (Fault.Kind.clientStop, ""), (.nodeHandshake, "no-run-id"), (.nodeRestore, ""), (.nodeMemory, "noeviction"),
         ])
     func refused(kind: Fault.Kind, text: String) {
-        var schedule = Schedule(seed: 1)
+        var schedule = FaultSchedule(seed: 1)
         var fault = Fault(kind, at: 0, nodes: [0], clients: [0]).with(amount: 1)
         fault.text = text
         schedule.faults = [fault]
@@ -21,7 +21,7 @@ struct ObstacleTests {
 
     @Test("a fault that takes all memory can run on a real server")
     func allMemory() {
-        var schedule = Schedule(seed: 1)
+        var schedule = FaultSchedule(seed: 1)
         var fault = Fault(.nodeMemory, at: 0, nodes: [0]).with(amount: 1_000)
         fault.text = Fault.EvictionPolicy.volatileLRU.rawValue
         schedule.faults = [fault]
@@ -31,9 +31,9 @@ struct ObstacleTests {
 
     @Test("requests of one client with different limits are refused, and with equal limits accepted")
     func limits() {
-        var schedule = Schedule(seed: 1)
+        var schedule = FaultSchedule(seed: 1)
         for (worker, attempts) in [(0, 2), (1, 0), (0, 2)] {
-            var step = Schedule.Step(.acquire, at: 0, worker: worker)
+            var step = FaultSchedule.Step(.acquire, at: 0, worker: worker)
             step.maximumAttempts = attempts
             schedule.script.append(step)
         }

@@ -130,8 +130,8 @@ struct WireTests {
     func soak() {
         let options = SimulationOptions.soak
         let length = SimulationOptions.milliseconds(120_000)
-        let schedule = Schedule(soak: 7, options, .tolerated, lasting: length)
-        #expect(schedule == Schedule(soak: 7, options, .tolerated, lasting: length))
+        let schedule = FaultSchedule(soak: 7, options, .tolerated, lasting: length)
+        #expect(schedule == FaultSchedule(soak: 7, options, .tolerated, lasting: length))
         #expect(schedule.faults.allSatisfy { $0.at < length })
         for part in 0..<6 {
             let part = Int64(part) * length / 6..<Int64(part + 1) * length / 6

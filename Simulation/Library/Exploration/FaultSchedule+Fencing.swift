@@ -21,7 +21,7 @@ enum FencingSimulation: Int, CaseIterable {
     }
 }
 
-extension Schedule {
+extension FaultSchedule {
     mutating func fence(as simulation: FencingSimulation) {
         // As in a workload, these runs add such faults themselves.
         if simulation != .mixed { removeCounterFaults() }

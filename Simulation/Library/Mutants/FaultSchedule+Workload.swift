@@ -3,7 +3,7 @@ import RedlockCore
 // The runs of the workloads for mutants. All faults are tolerated ones, but more of those against which the rule
 // protects.
 
-extension Schedule {
+extension FaultSchedule {
     /// Stops the virtual machines of holders for about as long as a lease. Their wall clocks are right at once
     /// afterwards.
     mutating func stopHolders() {

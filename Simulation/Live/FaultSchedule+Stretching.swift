@@ -2,7 +2,7 @@ package import RedlockSimulation
 
 // Schedules for a real machine are slower, because real processes and disks take time, and no two runs are the same.
 
-extension Schedule {
+extension FaultSchedule {
     /// The default factor by which all times grow.
     package static let usualStretch: Int64 = 3
 
@@ -11,7 +11,7 @@ extension Schedule {
 
     /// Multiplies all times by a factor. The fractions of a millisecond in a time are a place within a round trip, so
     /// they grow with the delays of the network instead.
-    package func stretched(by factor: Int64) -> Schedule {
+    package func stretched(by factor: Int64) -> FaultSchedule {
         var schedule = self
         let millisecond = SimulationOptions.milliseconds(1)
         let delays = options.scripted ? max(Self.delayStretch, factor) : factor
@@ -40,7 +40,7 @@ extension Schedule {
     var mayBeStretched: Bool { options.persistence != .aofEverySecond }
 
     /// The schedule without faults that cannot be applied to real processes from outside. For random schedules.
-    package var withoutImpossibleFaults: Schedule {
+    package var withoutImpossibleFaults: FaultSchedule {
         var schedule = self
         schedule.faults.removeAll { $0.obstacle != nil }
         return schedule

@@ -1,6 +1,6 @@
 import RedlockCore
 
-extension Schedule {
+extension FaultSchedule {
     package init(random seed: UInt64, profile: Profile) { self.init(random: seed, profile: profile) { _ in } }
 
     /// Draws a schedule from a seed: first the run's knobs, then its faults, one kind after the other.

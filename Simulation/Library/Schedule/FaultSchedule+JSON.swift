@@ -2,7 +2,7 @@ package import RedlockJSON
 
 // Schedules as JSON: whole microseconds, keys in a fixed order, and no unknown keys.
 
-extension Schedule {
+extension FaultSchedule {
     package static let schema = "redlock-sim/schedule"
     package static let version: Int64 = 1
 
@@ -102,7 +102,7 @@ extension Fault {
     }
 }
 
-extension Schedule.Step {
+extension FaultSchedule.Step {
     var json: JSON {
         .record([
             "at_us": .number(at / 1_000), "worker": JSON(worker), "do": .string(action.rawValue),

@@ -1,5 +1,5 @@
 /// Everything that decides a run: the seed for the random numbers, the options, and the faults.
-package struct Schedule: Hashable, Sendable {
+package struct FaultSchedule: Hashable, Sendable {
     package var seed: UInt64
     package var options = SimulationOptions()
     /// The faults, ordered by their beginning.

@@ -1,4 +1,4 @@
-extension Schedule {
+extension FaultSchedule {
     /// The length of the periods for which the faults of a soak are drawn, in nanoseconds.
     private static let period = SimulationOptions.milliseconds(20_000)
     /// In how many of 1000 periods a kind of fault is left out.
