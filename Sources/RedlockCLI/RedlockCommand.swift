@@ -5,13 +5,13 @@ import RedlockPlatform
 package enum RedlockCommand {
     static let program = Program(
         "redlock", summary: "a lock over independent nodes", version: version,
-        subcommands: [
-            RunCommand.subcommand, StatusCommand.subcommand, StatusCommand.list, BreakCommand.subcommand,
-            HandOverCommand.subcommand,
-            DoctorCommand.subcommand, InitCommand.subcommand, TicketCommands.acquire, TicketCommands.extend,
-            TicketCommands.release,
-            admin.asSubcommand("admin"), URLHelp.subcommand,
-        ])
+        subcommands: everyday + [admin.asSubcommand("admin", beside: everyday), URLHelp.subcommand])
+
+    private static let everyday = [
+        RunCommand.subcommand, StatusCommand.subcommand, StatusCommand.list, BreakCommand.subcommand,
+        HandOverCommand.subcommand, DoctorCommand.subcommand, InitCommand.subcommand, TicketCommands.acquire,
+        TicketCommands.extend, TicketCommands.release,
+    ]
 
     private static let admin = Program(
         "redlock admin", summary: "runs rare maintenance tasks on the nodes", version: version,

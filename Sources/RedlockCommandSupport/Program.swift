@@ -29,8 +29,9 @@ package struct Program: Sendable {
 
     /// Runs the subcommand that the words after the program's name request, and returns its exit code.
     ///
+    /// - Parameter siblings: The subcommands of an enclosing program, whose variables may stand in the same configuration file.
     /// - Throws: The errors of the subcommand, except ``UsageError``, which is printed.
-    package func run(_ words: [[UInt8]]) async throws -> Int32 {
+    package func run(_ words: [[UInt8]], siblings: [Subcommand] = []) async throws -> Int32 {
         guard let first = words.first.map({ String(decoding: $0, as: UTF8.self) }) else {
             Console.complain(overview)
             return Self.usageCode
@@ -46,7 +47,7 @@ package struct Program: Sendable {
                 Console.say(subcommand.help(of: name))
                 return 0
             }
-            try arguments.addDefaults(known: Set(subcommands.flatMap(\.options).compactMap(\.variable)))
+            try arguments.addDefaults(known: Set((subcommands + siblings).flatMap(\.options).compactMap(\.variable)))
             try arguments.checkOutputs()
             return try await subcommand.run(arguments)
         } catch let error as UsageError {
@@ -56,13 +57,13 @@ package struct Program: Sendable {
     }
 
     /// This program as a subcommand of another one.
-    package func asSubcommand(_ word: String) -> Subcommand {
+    package func asSubcommand(_ word: String, beside siblings: [Subcommand]) -> Subcommand {
         Subcommand(
             word, operands: "SUBCOMMAND [options] [...]", summary: summary, order: .optionsFirst,
             choices: subcommands.map(\.name),
             notes: Page.table(subcommands.map { ($0.name, $0.summary) })
                 + "\n\n`\(name) help SUBCOMMAND` has the details.",
-            run: { try await run($0.operands) })
+            run: { try await run($0.operands, siblings: siblings) })
     }
 
     var all: [Subcommand] {
