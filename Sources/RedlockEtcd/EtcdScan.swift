@@ -23,8 +23,8 @@ package enum EtcdScan {
                         "/v3/kv/range", request: EtcdRequest.range(start, to: end, limit: pageKeys)
                     ).value
                     let keys = page.elements(of: "kvs").compactMap { EtcdPair($0)?.key }
-                    let wantsMore = receive(keys.map { Array($0.dropFirst(folder.count)) })
-                    guard wantsMore, keys.count == pageKeys, let last = keys.last else { break }
+                    guard receive(keys.map { Array($0.dropFirst(folder.count)) }) else { return nil }
+                    guard keys.count == pageKeys, let last = keys.last else { break }
                     start = last + [0]
                 }
             }

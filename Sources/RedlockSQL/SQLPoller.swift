@@ -18,9 +18,10 @@ final class SQLPoller {
     }
 
     private let handler: (LinkEvent) -> Void
-    /// In the order of the subscriptions, because they are answered in this order. Those at the beginning are being read.
+    /// In the order of the subscriptions, because they are answered in this order.
     private var keys: [Key] = []
-    private var isReading = false
+    /// The indices of the keys that are being read.
+    private var unanswered = 0..<0
     private var nextRead: Int64 = 0
 
     /// - Parameter handler: Gets the events of the link, with pushes instead of the answers.
@@ -29,7 +30,7 @@ final class SQLPoller {
     }
 
     /// When ``questions(at:)`` has more to ask; nil for never.
-    var deadline: Int64? { isReading || keys.isEmpty ? nil : nextRead }
+    var deadline: Int64? { unanswered.isEmpty && !keys.isEmpty ? nextRead : nil }
 
     func subscribe(_ isWanted: Bool, to key: [UInt8]) {
         if isWanted {
@@ -47,19 +48,19 @@ final class SQLPoller {
         }
     }
 
-    /// The questions that are due. Their answers come together, as an event of the link.
+    /// The questions that are due. Their answers come in order, in one or more events of the link.
     func questions(at now: Int64) -> [SQLScript] {
         guard let deadline, deadline <= now else { return [] }
         keys.removeAll { !$0.isWanted && $0.isHeld != nil }
-        isReading = !keys.isEmpty
+        unanswered = keys.indices
         nextRead = now + Self.interval
         return keys.map { .holder(of: $0.name) }
     }
 
     func handle(_ event: LinkEvent) {
         guard case .answers(let answers) = event else { return handler(event) }
-        isReading = false
-        let pushes = zip(keys.indices, answers).flatMap { record($1, forKeyAt: $0) }
+        let pushes = zip(unanswered, answers).flatMap { record($1, forKeyAt: $0) }
+        unanswered = unanswered.dropFirst(answers.count)
         if !pushes.isEmpty { handler(.pushes(pushes)) }
     }
 

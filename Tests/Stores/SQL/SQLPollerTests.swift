@@ -78,6 +78,17 @@ struct SQLPollerTests {
         #expect(poller.deadline == nil)
     }
 
+    @Test("Answers that come in several batches belong to their own keys")
+    func batches() {
+        let (poller, pushes) = Self.make()
+        for name in ["a", "b"] { poller.subscribe(true, to: Self.key(name)) }
+        #expect(poller.questions(at: 1).count == 2)
+        poller.handle(.answers([Self.held]))
+        #expect(poller.deadline == nil)
+        poller.handle(.answers([.key(KeyReport())]))
+        #expect(pushes.take() == [.subscribed, .subscribed])
+    }
+
     @Test("A client reads 100 keys at most")
     func limit() {
         let (poller, pushes) = Self.make()
