@@ -30,7 +30,9 @@ struct LateProcessTests {
         await redlock.shutdown()
     }
 
-    @Test("A suspension that only the wall clock shows is taken off the lease", arguments: [(10, 19), (40, 0)])
+    @Test(
+        "A suspension that only the wall clock shows is taken off the lease",
+        arguments: [(10, 19), (40, 0)] as [(Int64, Int64)])
     func suspension(seconds: Int64, secondsLeft: Int64) async throws {
         let clock = ManualClock()
         let nodes = InMemoryNodes(1, clock: clock)

@@ -1,8 +1,8 @@
-import RedlockCore
 import RedlockPlatform
 import Testing
 
 @testable import Redlock
+@testable import RedlockCore
 
 @Suite struct LeaseStateTests {
     private let state = LeaseState(

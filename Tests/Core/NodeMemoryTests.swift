@@ -44,7 +44,7 @@ struct NodeMemoryTests {
 
     @Test(
         "A new client that finds a restarted server continues the quarantine of a restore, until it is over",
-        arguments: [(35, NodeRecord.Cause.restored), (36, .lostData)])
+        arguments: [(35 as Int64, NodeRecord.Cause.restored), (36, .lostData)])
     func restartSeenByNewClient(age: Int64, cause: NodeRecord.Cause) {
         var memory = NodeMemory()
         let earlier = NodeRecord(incarnation: "a", id: 1, cause: .restored, noticedAt: .seconds(1_000 - age))

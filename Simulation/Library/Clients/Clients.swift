@@ -7,7 +7,7 @@ internal import RedlockNodeModel
 /// - `Clients+Workers.swift`: what workers ask for, and what they do with the answers.
 /// - `Clients+Load.swift`: the same for the workload that a user has described.
 /// - `Clients+Writes.swift`: what the holders of locks write.
-/// - `Clients+Shell.swift`: gives inputs to an engine, carries out its directives, and keeps its timer.
+/// - `Clients+Driver.swift`: gives inputs to an engine, carries out its directives, and keeps its timer.
 /// - `Clients+Connections.swift`: connections to nodes, and what arrives over them.
 /// - `Clients+Processes.swift`: what can happen to a process: it pauses, dies, starts again, or its clock is set.
 struct Clients {
