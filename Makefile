@@ -12,7 +12,7 @@ space := $(empty) $(empty)
 traits = $(subst $(space),$(comma),$(strip $(TRAITS)))
 with_traits = $(if $(traits),--traits $(traits))
 # One folder for all traits, so that `make install` finds the last build.
-trait_flags = $(with_traits) --scratch-path .build-traits
+trait_flags = $(with_traits) --scratch-path .build-traits -debug-info-format none
 needs = NEEDS=$(traits) .ci/needs
 
 # `make test-all` also tests a build with every package trait. It has a folder of its own, because a build with other traits
@@ -44,7 +44,7 @@ help:
 	@echo "make check     check the format and run the tests that a change of the core needs (a minute)"
 	@echo "make test      test the lock, the command and the simulator, on real servers (installs what is missing)"
 	@echo "make test-all  also test other stores, TLS, live faults, all seeds, and Debian 13 where it can"
-	@echo "make test-portable the tests of make test, with the POSIX calls that macOS uses in place of those of Linux"
+	@echo "make test-portable the tests with threads and sockets, on the POSIX calls that macOS uses in place of those of Linux"
 	@echo "make test-compose  run tests on the containers of docker-compose.yml (needs a Docker engine)"
 	@echo "make test-debian13 build and run the tests with real servers in Debian 13, on Redis and on Valkey"
 	@echo "make bench     measure the library beside a bare client, in one run"
@@ -80,7 +80,7 @@ test-all:
 
 test-portable:
 	@.ci/needs
-	@.ci/test -Xswiftc -DPORTABLE -Xcc -DPORTABLE --scratch-path .build-portable $(SWIFT_FLAGS)
+	@TESTS=wire AGAIN=yes .ci/test -Xswiftc -DPORTABLE -Xcc -DPORTABLE --scratch-path .build-portable $(SWIFT_FLAGS)
 
 # The builds without any package trait and with all of them.
 suites = traits
@@ -134,8 +134,8 @@ test-debian13:
 
 sanitize:
 	@$(needs)
-	@TESTS=wire AGAIN=yes .ci/test $(with_traits) --sanitize=thread --scratch-path .build/thread
-	@TESTS=wire AGAIN=yes ASAN_OPTIONS=detect_leaks=0 .ci/test $(with_traits) --sanitize=address --scratch-path .build/address
+	@TESTS=wire AGAIN=yes .ci/test $(with_traits) --sanitize=thread --scratch-path .build/thread $(SWIFT_FLAGS)
+	@TESTS=wire AGAIN=yes ASAN_OPTIONS=detect_leaks=0 .ci/test $(with_traits) --sanitize=address --scratch-path .build/address $(SWIFT_FLAGS)
 
 fuzz:
 	@.ci/needs

@@ -48,6 +48,7 @@ struct LibraryCopy {
         let output = try ChildProcess.run([
             "env", "REDLOCK_MUTATED_SOURCES=\(folder)", "SWIFT_DETERMINISTIC_HASHING=1", "swift", "build",
             "--scratch-path", folder, "-c", "release", "--product", "redlock-sim", "-Xswiftc", "-DMUTANTS",
+            "-debug-info-format", "none",
         ])
         guard output.status != .exited(0) else { return }
         let errors = output.lines.filter { $0.contains("error") }.prefix(10)
