@@ -10,11 +10,11 @@ struct RunningJobTests {
     enum Event: String, CaseIterable {
         case restart = "One server restarts"
         case emptyRestart = "One server comes back empty"
-        case rollingRestart = "Three servers come back empty, in turn"
+        case rollingRestart = "Three come back empty, in turn"
         case promotion = "A replica takes over the address"
         case latePromotion = "The same, 15 s after a crash"
-        case sentinel = "Sentinel fails over"
-        case cluster = "A cluster fails over"
+        case sentinel = "Sentinel fails over, as planned"
+        case cluster = "A cluster fails over, as planned"
         case slot = "The hash slot moves"
 
         /// Whether the outage is longer than a request waits.
