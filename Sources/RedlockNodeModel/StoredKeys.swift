@@ -102,6 +102,8 @@ package struct StoredKeys: Sendable {
     package var record: String?
     package var values = StoredValues()
     var scripts: Set<Script> = []
+    /// Scripts that the server has lost, while the links of its clients take them for loaded.
+    private var flushedScripts: Set<Script> = []
     /// Whether commands are scripts that the server must be sent once. Only Redis has them.
     package var hasScripts = true
     /// Whether a release serves a wait queue. Otherwise it publishes that the key is free.
@@ -228,7 +230,14 @@ extension StoredKeys {
         return server
     }
 
-    package mutating func forgetScripts() { scripts = [] }
+    /// Loses the scripts together with the connections, as at a restart.
+    package mutating func forgetScripts() {
+        scripts = []
+        flushedScripts = []
+    }
+
+    /// Loses the scripts unnoticed, as at SCRIPT FLUSH.
+    package mutating func flushScripts() { flushedScripts.formUnion(exchange(&scripts, with: [])) }
 
     /// Deletes expired keys. Redis looks for them ten times a second, so a key that expired before the last sweep is gone for
     /// good.
@@ -311,7 +320,8 @@ extension StoredKeys {
         case .release(.nothing): script = isShared ? .releaseShared : .release
         default: return true
         }
-        if command.scriptMode != .digest { scripts.insert(script) }
+        let hasSource = command.scriptMode == .loaded ? !flushedScripts.contains(script) : command.scriptMode == .source
+        if hasSource { scripts.insert(script) }
         return !hasScripts || scripts.contains(script)
     }
 

@@ -24,13 +24,11 @@ struct Faults: Sendable {
         timeline.record(.faultBegan(index))
         if fault.duration > 0 { timeline.add(.faultEnd, subject: index, at: fault.end) }
         switch fault.kind.target {
+        case .node where fault.kind == .nodeClockStrobe:
+            timeline.add(.strobe, subject: index, number: 0, at: timeline.now)
         case .node:
             for node in fault.nodes {
-                if fault.kind == .nodeClockStrobe {
-                    timeline.add(.strobe, subject: index, number: 0, at: timeline.now)
-                } else {
-                    begin(fault, node: node, network: &network, cluster: &cluster, timeline: &timeline)
-                }
+                begin(fault, node: node, network: &network, cluster: &cluster, timeline: &timeline)
             }
         case .client:
             for client in fault.clients {
@@ -180,7 +178,7 @@ extension Faults {
         case .nodeMemory: cluster.limitMemory(node, shortage: shortage(of: fault), timeline: &timeline)
         case .nodeHandshake: cluster.nodes[node].handshakeDefects.append(handshakeDefect(of: fault))
         case .nodeRestore: cluster.restoreMachine(node, age: fault.amount, network: &network, timeline: &timeline)
-        case .scriptFlush: cluster.nodes[node].stored.forgetScripts()
+        case .scriptFlush: cluster.nodes[node].stored.flushScripts()
         case .nodeBadCounter: cluster.nodes[node].change(at: timeline.now) { $0.raiseCounters(to: fault.amount) }
         case .nodeForgetCounters: cluster.nodes[node].forgetCounters(olderThan: fault.amount, at: timeline.now)
         default: preconditionFailure("\(fault.kind) is no fault of a node")
