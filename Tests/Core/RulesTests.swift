@@ -145,21 +145,6 @@ extension RulesTests {
         #expect(Rules.quorum(of: nodes) + Rules.quorum(of: nodes + 1) > nodes + 1)
     }
 
-    @Test("majorities of two lists meet exactly if no two of them are without a common node", arguments: 1...4, 1...4)
-    func majoritiesMeet(count: Int, other: Int) {
-        func majorities(of nodes: Range<Int>) -> [Set<Int>] {
-            (0..<1 << nodes.count).map { bits in Set(nodes.filter { bits >> ($0 - nodes.lowerBound) & 1 == 1 }) }
-                .filter { $0.count > nodes.count / 2 }
-        }
-        for shared in 0...min(count, other) {
-            let others = majorities(of: count - shared..<count - shared + other)
-            let doMeet = majorities(of: 0..<count).allSatisfy { majority in
-                others.allSatisfy { !$0.isDisjoint(with: majority) }
-            }
-            #expect(Quorum.majoritiesMeet(count, other, shared: shared) == doMeet, "\(shared) nodes in both")
-        }
-    }
-
     @Test("a node is to spare if any one may fail; a list in which all are needed has none to spare")
     func spare() {
         let quorum = Quorum(nodes: 7, lists: [set(0, 1, 2)])

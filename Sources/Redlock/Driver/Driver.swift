@@ -271,7 +271,8 @@ extension Driver {
     /// Carrying out a directive can cause another input at once (a connection that is refused immediately). That
     /// input waits until the directives before it are done.
     private func handleInputs() {
-        guard directives.isEmpty else { return }
+        let isCarryingOutDirectives = !directives.isEmpty
+        guard !isCarryingOutDirectives else { return }
         while !inputs.isEmpty {
             let now = clock.now()
             unwrittenSince = unwrittenSince ?? now

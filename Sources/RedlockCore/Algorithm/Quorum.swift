@@ -29,12 +29,6 @@ package struct Quorum: Hashable, Sendable {
         if shares.count == 2 { other = shares[1] }
     }
 
-    /// Whether any majority of a list shares a node with any majority of another list, by the numbers of their nodes.
-    package static func majoritiesMeet(_ count: Int, _ other: Int, shared: Int) -> Bool {
-        let all = count + other - shared
-        return count / 2 + 1 + other / 2 + 1 > all
-    }
-
     /// The least number of nodes that make a quorum. A node that is in both lists counts for both.
     package var least: Int {
         let shared = min(share.nodes.intersection(other.nodes).count, share.needed, other.needed)

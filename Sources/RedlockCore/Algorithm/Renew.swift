@@ -151,6 +151,9 @@ struct Hold: Sendable {
 
     /// Subtracts a ``ClockGain``, and restarts the renewal, because votes from before the gain say nothing about the time after it.
     /// Returns until when the holder may rely on the lease until that renewal is won.
+    ///
+    /// If the gain exceeds the validity, that is now, but ``validUntil`` stays, so that the renewal can still be won. Then
+    /// ``ClockGain/exceedsValidity`` makes a failure of that renewal a loss.
     mutating func subtract(_ gain: Nanoseconds, at context: borrowing Context) -> Instant {
         var total = clockGain ?? ClockGain()
         total.length = total.length + gain

@@ -14,7 +14,7 @@
 ///
 /// All times count from when the first client notices the loss and stores that in the ``NodeRecord``. A server's uptime would not
 /// do, because a server can run for long before its address leads to it, or before it accepts the writes of a reclaim. A loss
-/// during the recovery from another keeps the worse of the two causes, so that it cannot shorten a quarantine.
+/// during the recovery from another keeps the worse of the two causes, if this client or the record remembers the first.
 struct NodeMemory: Sendable {
     /// A loss of data, on this client's clock.
     struct DataLoss: Hashable, Sendable {
