@@ -70,7 +70,7 @@ struct ServerNames: Sendable {
     /// Notes that a server was identified.
     mutating func recordConnection(to name: String, at now: Instant, remembering length: Nanoseconds) {
         recordDisconnection(at: now, remembering: length)
-        servers.removeAll { $0.until <= now || $0.name == name }
+        servers.removeAll { $0.name == name }
         if servers.count == Limits.recentServers { servers.removeFirst() }
         servers.append(Server(name: name, until: .distantFuture))
     }

@@ -132,16 +132,7 @@ struct NodeTrust: Sendable {
         let before = memory
         let record = memory.observe(
             facts, isHandshake: isHandshake, askedAt: askedAt, lastContact: confirmation.reachedAt, at: batch.context)
-        if memory.loss != before.loss, let quarantine = quarantine(for: .request, at: batch.now, policy: batch.policy) {
-            let isWorse = memory.loss.cause > before.loss.cause
-            let isNew = quarantineEnd == nil || memory.changeSeenAt != before.changeSeenAt || isWorse
-            if isNew { batch.report(.quarantined(node: node, quarantine)) }
-            quarantineEnd = quarantine.until
-        }
-        if memory.loss != before.loss, facts.incarnation != before.seen?.incarnation {
-            // Another machine has another clock. The quarantine covers the keys that expire early because of the difference.
-            clock = ClockWatch()
-        }
+        if memory.loss != before.loss { beginQuarantine(after: before, into: &batch) }
         confirmation.observe(followingReplicas: facts.followingReplicas, askedAt: askedAt)
         if let policy = facts.evictionPolicy {
             warn(.eviction, report: .evicts(node: node, policy: policy), into: &batch)
@@ -155,6 +146,16 @@ struct NodeTrust: Sendable {
         record.id = batch.context.random()
         memory.proposedID = record.id
         return Command(record: record.description, insteadOf: facts.record)
+    }
+
+    private mutating func beginQuarantine(after before: NodeMemory, into batch: inout Batch) {
+        // Another machine has another clock. The quarantine covers the keys that expire early because of the difference.
+        if memory.seen?.incarnation != before.seen?.incarnation { clock = ClockWatch() }
+        guard let quarantine = quarantine(for: .request, at: batch.now, policy: batch.policy) else { return }
+        let isWorse = memory.loss.cause > before.loss.cause
+        let isNew = quarantineEnd == nil || memory.changeSeenAt != before.changeSeenAt || isWorse
+        if isNew { batch.report(.quarantined(node: node, quarantine)) }
+        quarantineEnd = quarantine.until
     }
 
     /// Takes the error with which the node has answered the command from ``observe(_:isHandshake:askedAt:into:)``.

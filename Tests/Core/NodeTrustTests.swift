@@ -1,0 +1,181 @@
+import Testing
+
+@testable import RedlockCore
+
+@Suite("Which votes of a node count")
+final class NodeTrustTests {
+    private var parameters = Parameters(nodes: 2)
+    private var trust = NodeTrust(node: 1)
+    private var now = Instant(nanoseconds: 0) + .seconds(1_000)
+    private var reports: [Report] = []
+
+    private var policy: Policy { Policy(parameters) }
+    private var quarantineReports: Int { reports.count { if case .quarantined = $0 { true } else { false } } }
+    private var grantsCountFrom: Instant { trust.grantsCountFrom(for: .request, at: Context(now: now, policy: policy)) }
+    private var jobsWait: Nanoseconds? { trust.quarantine(for: .job, at: now, policy: policy).map { $0.until - now } }
+
+    init() { parameters.quarantines = true }
+
+    private func advance(seconds: Int64) { now = now + .seconds(seconds) }
+
+    private func inBatch(_ body: (inout Batch) -> Void) {
+        var batch = Batch(context: Context(now: now, policy: policy), reports: true)
+        batch.context.generator = SystemRandomNumberGenerator()
+        body(&batch)
+        for case .report(let report) in batch.directives { reports.append(report) }
+    }
+
+    /// Shows the client a server whose clock agrees with its own.
+    private func show(
+        _ server: String, record: String?, isHandshake: Bool = false, _ adjust: (inout NodeFacts) -> Void = { _ in }
+    ) {
+        var facts = NodeFacts(name: server, incarnation: server, clock: Nanoseconds(now.nanoseconds), record: record)
+        adjust(&facts)
+        inBatch { _ = trust.observe(facts, isHandshake: isHandshake, askedAt: now, into: &$0) }
+    }
+
+    private func record(of server: String, _ cause: NodeRecord.Cause = .firstUse, id: UInt64 = 1, age: Int64 = 100)
+        -> String
+    {
+        NodeRecord(incarnation: server, id: id, cause: cause, noticedAt: Nanoseconds(now.nanoseconds) - .seconds(age))
+            .description
+    }
+
+    private func vote(for answer: Answer = .granted, to verb: Verb = .acquire(milliseconds: 1)) -> Vote {
+        let content = PendingCommand.Content(Command(.verb(verb), key: [1], ownerID: .anonymous))
+        return trust.vote(for: answer, to: content, sentAt: now, at: Context(now: now, policy: policy))
+    }
+
+    private func distrust(seconds: Int64) {
+        _ = trust.distrust(
+            Quarantine(.clockJumped(by: .seconds(1)), since: now, until: now + .seconds(seconds)), at: now)
+    }
+
+    @Test("A server that stays the same has lost nothing, also if it stops showing its record")
+    func unchanged() {
+        show("a", record: record(of: "a"), isHandshake: true)
+        for isHandshake in [false, true] { show("a", record: nil, isHandshake: isHandshake) { $0.clock = nil } }
+        #expect(jobsWait == nil && trust.memory.changeSeenAt == .distantPast)
+    }
+
+    @Test("A stale record begins one quarantine, however often it is read")
+    func staleRecord() {
+        let stale = record(of: "earlier")
+        show("a", record: stale)
+        advance(seconds: 1)
+        show("a", record: stale)
+        #expect(jobsWait == .seconds(35))
+    }
+
+    @Test("A record lengthens the quarantine only if another client wrote it, and only once", arguments: [false, true])
+    func laterRecord(isOwn: Bool) throws {
+        show("a", record: nil)
+        advance(seconds: 1)
+        let id = try #require(trust.memory.proposedID)
+        let stored = record(of: "a", id: isOwn ? id : ~id, age: 0)
+        show("a", record: stored)
+        // A slow answer makes the record look younger.
+        let clock = Nanoseconds(now.nanoseconds)
+        advance(seconds: 1)
+        show("a", record: stored) { $0.clock = clock }
+        #expect(jobsWait == .seconds(isOwn ? 1 : 2))
+    }
+
+    @Test("A node that is known to be new needs no recovery", arguments: [false, true])
+    func declaredEmpty(isDurable: Bool) {
+        show("a", record: isDurable ? nil : record(of: "a", .declaredEmpty, age: 0)) { $0.isDurable = isDurable }
+        #expect(trust.memory.recoveryEnd(policy) < now)
+    }
+
+    @Test("A quarantine is reported when it begins, begins anew or gets worse")
+    func reported() {
+        show("a", record: record(of: "earlier"))
+        advance(seconds: 1)
+        show("b", record: nil)
+        #expect(quarantineReports == 2)
+        advance(seconds: 2)
+        #expect(trust.endQuarantineIfOver(at: now) == false)
+        advance(seconds: 1)
+        #expect(trust.endQuarantineIfOver(at: now) == true)
+        show("b", record: record(of: "other"))
+        show("b", record: "restored")
+        #expect(quarantineReports == 4)
+    }
+
+    @Test("Only a node that refuses all writes has a quarantine without an end", arguments: [false, true])
+    func writeError(isDenied: Bool) {
+        show("a", record: nil)
+        inBatch { trust.recordWriteError("no", isDenied: isDenied, into: &$0) }
+        #expect(grantsCountFrom == (isDenied ? now + .seconds(3) : .distantFuture))
+        #expect(isDenied ? vote().isQuarantined : vote() == .failed(.errorReply("no")))
+        // The next probe decides whether the quarantine begins anew.
+        advance(seconds: 3)
+        #expect(grantsCountFrom == now && vote() == .granted)
+    }
+
+    @Test("A distrusted node counts for nothing until the distrust ends")
+    func distrusted() {
+        distrust(seconds: 5)
+        #expect(vote(to: .extend(milliseconds: 1)).isQuarantined && !trust.countsRenewals)
+        #expect(vote(to: .release()) == .granted)
+        advance(seconds: 5)
+        #expect(vote() == .granted)
+    }
+
+    @Test("A short distrust does not shorten a quarantine")
+    func shortDistrust() {
+        show("a", record: "restored")
+        distrust(seconds: 1)
+        #expect(jobsWait == .seconds(36))
+    }
+
+    @Test("A second address of a server counts for nothing")
+    func alias() {
+        trust.alias = Alias(first: 0, until: .distantFuture)
+        #expect(grantsCountFrom == .distantFuture && !trust.countsRenewals)
+        #expect(vote(for: .missing, to: .release()) == .failed(.sameServer(as: 0)))
+    }
+
+    @Test(
+        "The readings of a clock are dropped only if a quarantine covers the change of the machine",
+        arguments: ["a", "b"], [false, true])
+    func clock(server: String, quarantines: Bool) {
+        parameters.quarantines = quarantines
+        show("a", record: record(of: "a"))
+        trust.clock.recordSampleSent(at: now)
+        show(server, record: nil)
+        #expect((trust.clock.lastSample == nil) == (server == "b" && quarantines))
+    }
+
+    @Test("Hidden facts are reported only if the quarantine needs them", arguments: [false, true])
+    func hidden(quarantines: Bool) {
+        parameters.quarantines = quarantines
+        show("a", record: record(of: "a")) { $0.hidden = "no INFO" }
+        #expect(reports.count == (quarantines ? 1 : 0))
+    }
+
+    @Test(
+        "A new connection confirms a server for 2.5 s, and so does a probe that finds all its replicas",
+        arguments: [0, 2])
+    func confirmation(replicas: Int) {
+        func isCovered(after milliseconds: Int64) -> Bool {
+            trust.confirmation.covers(now + .milliseconds(milliseconds), policy: policy)
+        }
+        trust.confirmation.confirm(at: now)
+        #expect(isCovered(after: 2_500) && !isCovered(after: 2_501))
+        advance(seconds: 5)
+        trust.confirmation.observe(followingReplicas: replicas, askedAt: now)
+        #expect(isCovered(after: 2_500) && !isCovered(after: 2_501))
+        #expect(trust.confirmation.due(policy) == now + .seconds(11))
+        #expect(trust.hasReplicas == (replicas > 0))
+    }
+
+    @Test("A missing replica may have been promoted, until it has been missing for an hour")
+    func missingReplica() {
+        trust.confirmation.observe(followingReplicas: 2, askedAt: now)
+        trust.confirmation.observe(followingReplicas: 1, askedAt: now + .seconds(3_599))
+        #expect(!trust.confirmation.hasEvidence)
+        trust.confirmation.observe(followingReplicas: 1, askedAt: now + .seconds(3_600))
+        #expect(trust.confirmation.hasEvidence)
+    }
+}
