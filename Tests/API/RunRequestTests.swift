@@ -1,3 +1,4 @@
+import RedlockCore
 import Testing
 
 @testable import RedlockJobs
@@ -24,6 +25,22 @@ struct RunRequestTests {
 
     @Test("It is remembered until the next one is due on a clock that is an hour behind")
     func lifetime() { #expect(request(run(due: 0)).lifetime == 3_660_000) }
+
+    @Test("Without a record, only a run that was due before the schedule began is left out")
+    func firstRun() {
+        var request = request(run(due: 0))
+        request.scheduledSince = 0
+        #expect(request.decide(after: nil, in: JobRecord(), at: 1) == .begin(attempt: 1))
+        request.scheduledSince = 1
+        #expect(request.decide(after: nil, in: JobRecord(), at: 1) == .decline(.notPending))
+    }
+
+    @Test("A stored record has a version, and no time that could overflow")
+    func foreignRecord() throws {
+        #expect(JobRecord(VersionedValue(version: 0, text: "{}")) == nil)
+        let record = try #require(JobRecord(VersionedValue(version: 1, text: #"{"pending_from": \#(Int64.max)}"#)))
+        #expect(record.pendingFrom == nil)
+    }
 
     @Test("The starting deadline does not stop a run that has begun")
     func deadline() {

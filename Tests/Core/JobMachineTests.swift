@@ -63,6 +63,29 @@ import Testing
         #expect(!drive(&next, on: [1, 2]))
     }
 
+    @Test("A run stays done after a later one, and to find that out writes nothing")
+    func earlierRun() {
+        succeed("a", on: [0, 1, 2])
+        succeed("b", on: [0, 1, 2])
+        var again = holder(of: "a")
+        let action = again.receive(send(.send(again.nodeRequest.commands), to: [0, 1, 2]))
+        if case .decline(.done) = action {} else { Issue.record("\(action)") }
+    }
+
+    @Test("The record of a job is written back without an expiry")
+    func writeBack() {
+        succeed("a", on: [0, 1])
+        let keys = [RecordKey.job([1])]
+        let writes = RecordReading(of: keys, from: send(RecordReading.request(for: keys), to: [1, 2])).writeBacks
+        if case .write(_, milliseconds: nil) = writes.first?.operation {} else { Issue.record("\(writes)") }
+    }
+
+    @Test("Only the keys of records belong to a job")
+    func keys() {
+        let keys = [RecordKey.job([1]), RecordKey.run("a@b", of: [1]), Array("a@b".utf8)]
+        #expect(keys.map(RecordKey.lock) == [[1], [1], nil])
+    }
+
     @Test("An outcome that arrives after the next holder's reading does not hide that holder's attempt")
     func lateOutcome() {
         var first = holder(of: "a")

@@ -140,6 +140,36 @@ struct ClusterTests {
         await redlock.shutdown()
     }
 
+    @Test("Dead members in the URL fail no connection")
+    func deadMembers() async throws {
+        let cluster = try await LocalShards.start(shards: 1)
+        let ports = [cluster.servers.nodes[0].port] + (1...8)
+        let url = "redis+cluster://" + ports.map { "127.0.0.1:\($0)" }.joined(separator: ",")
+        // The members are asked in random order.
+        for _ in 0..<10 {
+            let (redlock, events) = try Redlock.observed([url])
+            await events.wait { $0.kind == .nodeConnected || $0.kind == .nodeDisconnected }
+            #expect(!events.events.contains { $0.kind == .nodeDisconnected })
+            await redlock.shutdown()
+        }
+    }
+
+    @Test("A client leaves a member that no longer serves its slot", arguments: ["MOVED", "CLUSTERDOWN"])
+    func leavesMember(reply: String) async throws {
+        let cluster = try await LocalShards.start(shards: 2)
+        let (redlock, events) = try Redlock.observed([cluster.url])
+        try await redlock.withLock("r") { _ in }
+        if reply == "MOVED" {
+            try await onOwnThread { try cluster.beginToMove(slotOf: "{redlock}")() }
+        } else {
+            try cluster.owner(of: "{redlock}").command(
+                "CLUSTER", "DELSLOTS", "\(KeySpace(prefix: Array("{redlock}".utf8)).slot)")
+        }
+        _ = try? await redlock.withLock("r") { _ in }
+        await events.wait { $0.kind == .nodeDisconnected && $0.reason.contains(reply) }
+        await redlock.shutdown()
+    }
+
     @Test("Partitions share the shards, and a shard that fails delays only its own")
     func partitions() async throws {
         let cluster = try await LocalShards.start()

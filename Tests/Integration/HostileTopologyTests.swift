@@ -11,6 +11,7 @@ struct HostileTopologyTests {
         arguments: ["redis+cluster://HOST", "redis+sentinel://HOST/main", "redis://HOST"],
         [
             HostileServer.Behaviour.sends("*1\r\n*3\r\n:0\r\n:16383\r\n:1\r\n"), .sends("*100000\r\n"), .floods,
+            .sends(String(repeating: "*1\r\n$1\r\na\r\n", count: 5)),
             .answers(error: "MOVED 1 :0"), .redirects(to: "MOVED"), .redirects(to: "ASK"),
         ])
     func hostile(form: String, behaviour: HostileServer.Behaviour) async throws {

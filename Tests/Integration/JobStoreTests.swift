@@ -7,6 +7,18 @@ import Testing
 
 @Suite("Jobs are the same on every store", .timeLimit(.minutes(5)))
 struct JobStoreTests {
+    @Test("The caller is told of a success that could not be stored")
+    func successNotStored() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let redlock = try Redlock.patient(cluster.urls)
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.once("job", run: ScheduledRun("1"), ttl: .seconds(5)) { _ in
+                cluster.onAll("CONFIG", "SET", "maxmemory", "1")
+            }
+        }
+        #expect(error?.code == .notRemembered)
+        await redlock.shutdown()
+    }
     @Test("on three nodes", arguments: Store.links)
     func onNodes(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)

@@ -95,6 +95,34 @@ struct SentinelTests {
         try await set.expect("$R run -n s -- true", exits: 69)
     }
 
+    @Test("A connection to a Sentinel that has ended is replaced")
+    func endedConnections() async throws {
+        let set = try await LocalSentinels.start()
+        let (redlock, events) = try Redlock.observed([set.url]) { $0.connectTimeout = .seconds(60) }
+        await events.nodesConnected(1)
+        set.sentinels.onAll("CLIENT", "KILL", "TYPE", "normal")
+        set.servers.onAll("CLIENT", "KILL", "TYPE", "normal")
+        try await redlock.withLock("r", waitingUpTo: .seconds(30)) { _ in }
+        await redlock.shutdown()
+    }
+
+    @Test("The failover of another primary of the same Sentinels ends no connection")
+    func otherPrimary() async throws {
+        let set = try await LocalSentinels.start()
+        let other = try await startCluster(nodes: 1)
+        let sentinel = set.sentinels.nodes[0]
+        set.sentinels.onAll("SENTINEL", "MONITOR", "other", "127.0.0.1", "\(other.nodes[0].port)", "2")
+        let (bystander, events) = try Redlock.observed(["redis+sentinel://127.0.0.1:\(sentinel.port)/other"])
+        await events.nodesConnected(1)
+        try await onOwnThread { try set.failOver() }
+        try await eventually("the failover is announced") {
+            sentinel.text("INFO", "sentinel").contains("address=127.0.0.1:\(set.servers.nodes[1].port)")
+        }
+        try await bystander.withLock("r") { _ in }
+        #expect(!events.events.contains { $0.kind == .nodeDisconnected })
+        await bystander.shutdown()
+    }
+
     @Test("Confirmations ask the Sentinels on open connections")
     func openConnections() async throws {
         let set = try await LocalSentinels.start()
@@ -168,6 +196,7 @@ struct SentinelTests {
             _ = [["AUTH", "data"], ["ACL", "SETUSER", "default", "resetpass", ">third"]].map(client.command)
         }
         try await set.expect("$RUN --node \(url) -n r -- true", exits: 69, saying: "?sentinel-password=")
+        try await set.expect("$RUN -n r -- true", exits: 69, saying: "?sentinel-password=")
         try await set.expect("$RUN --node '\(url)?sentinel-password=third' r -- true")
         try await set.expect("$RUN --node '\(url)?sentinel-user=own&sentinel-password=other' r -- true")
     }

@@ -39,13 +39,28 @@ import Testing
         "A member without a host is on the machine that was asked, and a member that is alone is the one that was asked"
     )
     func endpoints() throws {
-        let map = try SlotMap(.list([range(0, 9, (.null, 2)), range(10, 19, (.text("::1"), 3))]), from: sender)
+        let map = try SlotMap(.list([range(0, 9, (.text(""), 2)), range(10, 19, (.text("::1"), 3))]), from: sender)
         #expect([0, 19, 20].map { map.owner(of: $0)?.endpoint.description } == ["seed:2", "[::1]:3", nil])
+        #expect(
+            try SlotMap(.list([range(0, 9, (.null, 2))]), from: sender).owner(of: 0)?.endpoint.description == "seed:2")
         for (host, owner) in [("", "seed:1"), ("other", "other:2")] {
             #expect(
                 try SlotMap(.list([range(0, 9, (.text(host), 2))]), from: sender).owner(of: 0)?.endpoint.description
                     == owner)
         }
+    }
+
+    @Test("A missing number of partitions passes only a client that did not try to store its own")
+    func missingCount() {
+        #expect(PartitionCheck.verdict(.success([.null]), keys: KeySpace()) == .same)
+        let failure = LinkFailure("its key redlock:partitions: OOM", kind: .notReady)
+        #expect(PartitionCheck.verdict(.success([.error("OOM"), .null]), keys: KeySpace()) == .unknown(failure))
+    }
+
+    @Test("The tag of a partition comes before that of the prefix")
+    func taggedPrefix() {
+        let partition = Partition(1, of: 2)
+        #expect(KeySpace(prefix: Array("{a}".utf8), partition: partition).onCluster.tag == partition.tag)
     }
 
     @Test("A client remembers a limited number of members")
@@ -57,6 +72,7 @@ import Testing
     @Test("A malformed entry gives its slots no owner, and spoils no other entry")
     func malformed() throws {
         let entries = [
+            .list([.integer(0), .integer(1), .list([.null])]),
             .null, .list([]), range(1, 0, (.null, 1)), range(0, 1), range(0, 1, (.null, 0)),
             range(0, 1, (.null, 65_536)),
             range(0, 1, (.text("a\u{1b}b"), 1)), range(0, 1, (.text(String(repeating: "a", count: 256)), 1)),
