@@ -69,7 +69,7 @@ struct CompletionTests {
             zmodload zsh/zpty
             zpty shell zsh -f -i
             zpty -w shell "PS1=; autoload -Uz compinit; compinit -u -D; bindkey '^I' list-choices; LISTMAX=1000"
-            zpty -w shell "source <($1 completion zsh); source <($2 completion zsh); print READY-$((1 + 1))"
+            zpty -w shell "source <(${(q)1} completion zsh); source <(${(q)2} completion zsh); print READY-$((1 + 1))"
             zpty -r shell output '*READY-2*'
             zpty -n -w shell "$3"$'\\t'
             for text in "${@:4}"; do zpty -r shell output "*${(b)text}*" || exit 1; done

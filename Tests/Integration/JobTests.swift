@@ -92,7 +92,7 @@ struct JobTests {
         let job = try cluster.start("exec $RUN --ttl 60s --once 2026-12-01 r -- redis-cli -u $REDLOCK_NODES SHUTDOWN")
         await job.skip(to: "waiting up to")
         job.process.signal(SIGTERM)
-        await job.expect(exit: 76, ["no quorum of nodes has noted"])
+        await job.expect(exit: 76, ["too few nodes have recorded that"])
     }
 
     @Test("A window that changes its size interrupts no run")

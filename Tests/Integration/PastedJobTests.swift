@@ -55,7 +55,7 @@ struct PastedJobTests {
         let cluster = try await startCluster(nodes: 1)
         let probe = try #require(Self.rest(after: "- test ", in: Self.kubernetes))
             .replacing("redis-cli", with: "redis-cli -p \(cluster.nodes[0].port)")
-        try await cluster.expect("test \(probe) || $R run --nonblock r -- true", saying: "quarantined")
+        try await cluster.expect("test \(probe) || $R run --nonblock r -- true", saying: "quarantine")
         try await cluster.expect("until test \(probe); do sleep 0.1; done; $R run --nonblock r -- true")
     }
 }

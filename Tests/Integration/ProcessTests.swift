@@ -108,9 +108,9 @@ struct ProcessTests {
         var lines: [String] = []
         while let line = await worker.readLine(), !line.hasPrefix("error") { lines.append(line) }
         for node in cluster.nodes { node.resume() }
-        #expect(lines.contains { $0.hasPrefix("lost") && $0.contains("the lease was not extended") }, "\(lines)")
+        #expect(lines.contains { $0.hasPrefix("lost") && $0.contains("could not renew it in time") }, "\(lines)")
         #expect(!lines.contains { $0.contains("did not run") || $0.contains("pause") }, "\(lines)")
-        #expect(lines.contains { $0.contains("timedOut") }, "\(lines)")
+        #expect(lines.contains { $0.contains("timed out") }, "\(lines)")
         _ = await worker.finish()
     }
 

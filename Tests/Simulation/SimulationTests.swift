@@ -15,6 +15,18 @@ struct SimulationTests {
         }
     }
 
+    @Test("strobes the clocks of several nodes as often as that of one")
+    func strobe() {
+        let events = [[0], [0, 1, 2]].map { nodes in
+            var schedule = FaultSchedule(seed: 1)
+            schedule.endAt = 100_000_000
+            schedule.faults = [Fault(.nodeClockStrobe, at: 0, nodes: nodes, for: 8_000_000)]
+            var simulation = Simulation(schedule)
+            return simulation.run().events
+        }
+        #expect(events[0] == events[1])
+    }
+
     @Test("behaves the same with and without tracing")
     func tracingChangesNothing() {
         for seed in seeds(0..<6, quick: 1) {

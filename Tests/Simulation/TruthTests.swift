@@ -2,6 +2,7 @@ import Redlock
 import RedlockCore
 import RedlockJSON
 import RedlockPlatform
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockLive
@@ -12,7 +13,7 @@ import Testing
 struct TruthTests {
     /// Outages of length d that begin at random, every T on average, leave a node up with the probability e^(-d/T). The formula
     /// knows no quarantine, so this is the textbook lock. It gives 74.1, 83.3 and 88.7 %.
-    @Test("availability follows the binomial formula", arguments: [1, 3, 5])
+    @Test("availability follows the binomial formula", arguments: isThorough ? [1, 3, 5] : [3])
     func binomial(nodes: Int) async throws {
         let columns = try await Simulator().experiment(
             "--nodes \(nodes) --lock textbook --clients 1 --rate 1/20s --every '100s kill node each for 30s' --duration 1h --seeds 12"

@@ -13,7 +13,8 @@ struct StoreLiveTests {
         ]
         let stores = ["--store", "redis+postgresql+mariadb+etcd"]
         let outcome = try await onOwnThread { try ChildProcess.run([Workplace.program] + words + stores) }
-        #expect(outcome.status == .exited(0) || outcome.status == .exited(2), "\(outcome.text)")
+        if outcome.status == .exited(2) { try Test.cancel("this machine was too busy for a verdict") }
+        #expect(outcome.status == .exited(0), "\(outcome.text)")
         #expect(outcome.text.contains("Within the guarantee"), "\(outcome.text)")
     }
 
@@ -22,7 +23,8 @@ struct StoreLiveTests {
         let outcome = try await onOwnThread {
             try ChildProcess.run([Workplace.program, "scenario", "run", "mixed-quorum", "--live"])
         }
-        #expect(outcome.status == .exited(0) || outcome.status == .exited(2), "\(outcome.text)")
+        if outcome.status == .exited(2) { try Test.cancel("this machine was too busy for a verdict") }
+        #expect(outcome.status == .exited(0), "\(outcome.text)")
     }
 }
 #endif
