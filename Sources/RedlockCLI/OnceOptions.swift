@@ -26,7 +26,7 @@ struct OnceOptions: Sendable {
         .init("once-for", value: .text("TIME"), help: "how long the nodes remember the run, at least (1d)"),
         .init("once-ok", help: "exit with 0 if it is done, skipped or runs elsewhere"),
         .init("attempts", value: .text("COUNT"), help: "how often a run may fail, on all machines (3)"),
-        .init("retry-delay", value: .text("TIME"), help: "pause after a failure; it doubles each time (5s)"),
+        .init("retry-delay", value: .text("TIME"), help: "pause after a failure; doubles up to 6 times (5s)"),
         .init("starting-deadline", value: .text("TIME"), help: "skip a run not begun by then (none)"),
     ]
 
