@@ -1,6 +1,7 @@
 import RedlockCore
 import Testing
 
+@testable import Redlock
 @testable import RedlockJobs
 
 @Suite("Whether a run is due, beside other clocks")
@@ -40,6 +41,17 @@ struct RunRequestTests {
         #expect(JobRecord(VersionedValue(version: 0, text: "{}")) == nil)
         let record = try #require(JobRecord(VersionedValue(version: 1, text: #"{"pending_from": \#(Int64.max)}"#)))
         #expect(record.pendingFrom == nil)
+    }
+
+    @Test("A process that starts a little early keeps the run that is about to be due")
+    func earlyStart() throws {
+        let due: Int64 = 1_800_000_000_000
+        let timetable = try Timetable(.every(.seconds(60)))
+        var request = try JobRequest(
+            "job", run: timetable.run(startedAt: due - 1_000), of: timetable, ttl: .seconds(30), memory: .seconds(1),
+            policy: JobPolicy(), configuration: Redlock.Configuration())
+        request.moveOnIfSuperseded(at: due - 1_000)
+        #expect(request.rules.run.times?.last == due)
     }
 
     @Test("The starting deadline does not stop a run that has begun")
