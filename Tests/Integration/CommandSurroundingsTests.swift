@@ -281,14 +281,18 @@ struct CommandSurroundingsTests {
         .enabled(if: isRoot && !Sanitizer.isActive, "folders have to be taken away, which a sanitizer reports"))
     func bareMachine() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let script = #"mount --make-rprivate / && umount -l /proc && mount -t tmpfs none /dev && exec "$@""#
+        // The path of the program may lead through /dev/shm.
+        let script = """
+            program=$(realpath "$1") && shift &&
+            mount --make-rprivate / && umount -l /proc && mount -t tmpfs none /dev && exec env -i "$program" "$@"
+            """
         let prefix = ["unshare", "--mount", "sh", "-c", script, "sh"]
         // Skip the test if this system cannot create such a namespace.
-        guard try await Programs.run(prefix + ["true"]).status == .exited(0) else {
+        guard try await Programs.run(prefix + ["/bin/sh", "-c", "true"]).status == .exited(0) else {
             try Test.cancel("no namespace can be made")
         }
         let outcome = try await Programs.run(
-            prefix + ["env", "-i"] + words(cluster, ["r", "--", "sh", "-c", "echo $REDLOCK_RESOURCE; exit 4"]))
+            prefix + words(cluster, ["r", "--", "sh", "-c", "echo $REDLOCK_RESOURCE; exit 4"]))
         #expect(outcome.lines == ["r"])
         #expect(outcome.status == .exited(4))
     }
