@@ -81,7 +81,12 @@ package final class ServerProcess: Sendable {
         throw Failure(description: "\(command[0]) does not answer: \(Folder.text(of: "\(folder)/log") ?? "no log")")
     }
 
-    package var hasEnded: Bool { process.withLock { $0?.poll() != nil } }
+    package var hasEnded: Bool {
+        switch process.withLock({ $0?.poll() }) {
+        case nil, .stopped: false
+        case .exited, .signalled, .unknown: true
+        }
+    }
 
     /// Sends a signal to the server and all its children.
     package func signalAll(_ number: Int32) {

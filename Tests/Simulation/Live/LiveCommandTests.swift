@@ -25,7 +25,6 @@ struct LiveCommandTests {
         let status = try await Self.run(
             "scenario run happy-path crash-aof crash-amnesia clock-jump-forward power-loss-always flushall-one out-of-memory --live --jobs 3"
         )
-        if status == .exited(2) { try Test.cancel("this machine was too busy for a verdict") }
         #expect(status == .exited(0))
     }
 

@@ -13,7 +13,6 @@ struct StoreLiveTests {
         ]
         let stores = ["--store", "redis+postgresql+mariadb+etcd"]
         let outcome = try await onOwnThread { try ChildProcess.run([Workplace.program] + words + stores) }
-        if outcome.status == .exited(2) { try Test.cancel("this machine was too busy for a verdict") }
         #expect(outcome.status == .exited(0), "\(outcome.text)")
         #expect(outcome.text.contains("Within the guarantee"), "\(outcome.text)")
     }
@@ -23,7 +22,6 @@ struct StoreLiveTests {
         let outcome = try await onOwnThread {
             try ChildProcess.run([Workplace.program, "scenario", "run", "mixed-quorum", "--live"])
         }
-        if outcome.status == .exited(2) { try Test.cancel("this machine was too busy for a verdict") }
         #expect(outcome.status == .exited(0), "\(outcome.text)")
     }
 }

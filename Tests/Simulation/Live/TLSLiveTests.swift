@@ -12,7 +12,6 @@ struct TLSLiveTests {
             let words = ["scenario", "run", "happy-path", "majority-partition", "crash-amnesia", "--live", "--tls"]
             return try ChildProcess([Workplace.program] + words).wait()
         }
-        if status == .exited(2) { try Test.cancel("this machine was too busy for a verdict") }
         #expect(status == .exited(0))
     }
     #else
