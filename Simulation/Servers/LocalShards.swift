@@ -45,7 +45,7 @@ package final class LocalShards: Sendable {
             servers.nodes.allSatisfy { node in
                 node.text("CLUSTER", "INFO").contains("cluster_state:ok")
                     && !node.text("INFO", "replication").contains("master_link_status:down")
-                    && node.text("CLUSTER", "NODES").split(separator: "\n").count { $0.contains("slave") } >= replicas
+                    && node.knownReplicas >= replicas
             }
         }
     }
@@ -98,4 +98,9 @@ package final class LocalShards: Sendable {
 
 extension LocalNode {
     fileprivate var id: String { text("CLUSTER", "MYID") }
+
+    /// The replicas whose primary this member knows. It takes no part in the failover of any other.
+    fileprivate var knownReplicas: Int {
+        text("CLUSTER", "NODES").split(separator: "\n").count { $0.contains("slave") && !$0.contains("slave - ") }
+    }
 }
