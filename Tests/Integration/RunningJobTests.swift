@@ -17,8 +17,8 @@ struct RunningJobTests {
         case cluster = "A cluster fails over, as planned"
         case slot = "The hash slot moves"
 
-        /// Whether the outage is longer than a request waits.
-        var failsRequests: Bool { self == .latePromotion }
+        /// A request waits for a reconnect and a quarantine, but neither for a long outage nor for the end of a move.
+        var failsRequests: Bool { self == .latePromotion || self == .slot }
     }
 
     @Test("The README has a row for each event")
@@ -106,6 +106,8 @@ struct RunningJobTests {
             let cluster = try await startCluster(nodes: 2, persistence: .none)
             try await cluster.nodes[1].follow(cluster.nodes[0])
             func happen() async throws {
+                // A replica without the node's record would look like a new server, on which jobs wait for only 3 s.
+                try await eventually("the replica follows") { cluster.nodes[1].command("EXISTS", "job") == .integer(1) }
                 cluster.nodes[0].kill()
                 if event == .latePromotion { try await Task.sleep(for: .seconds(15)) }
                 cluster.nodes[1].command("REPLICAOF", "NO", "ONE")
@@ -135,7 +137,12 @@ struct RunningJobTests {
             return ([cluster.url], happen)
         case .slot:
             let cluster = try await LocalShards.start(shards: 2)
-            return ([cluster.url], { try await onOwnThread { try cluster.beginToMove(slotOf: "{redlock}")() } })
+            func happen() async throws {
+                let finish = try await onOwnThread { try cluster.beginToMove(slotOf: "{redlock}") }
+                try await Task.sleep(for: .seconds(3))
+                finish()
+            }
+            return ([cluster.url], happen)
         }
     }
 }
