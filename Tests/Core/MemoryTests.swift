@@ -40,11 +40,12 @@ import Testing
     func buffers(above: Int) {
         var deque = Deque<Int>()
         var waiters = WaiterQueue()
-        let indices = (0..<Limits.keptElements + above).map { index in
+        let indices = 0..<Limits.keptElements + above
+        for index in indices {
             deque.append(index)
-            return waiters.append(Waiter(index: index))
+            waiters.append(index)
         }
-        for position in indices { _ = (deque.removeFirst(), waiters.remove(position)) }
+        for _ in indices { waiters.remove(deque.removeFirst()) }
         #expect(Heap(of: deque).largestBuffer == (above == 0 ? Limits.keptElements : 0))
         #expect(Heap(of: waiters).largestBuffer <= Limits.keptElements)
     }
@@ -55,7 +56,7 @@ import Testing
 private struct Heap {
     /// The entries of all dictionaries.
     private(set) var entries = 0
-    /// The largest capacity of an array, in elements.
+    /// The largest capacity of an array or a dictionary, in elements.
     private(set) var largestBuffer = 0
     private(set) var contentions = 0
 
@@ -72,3 +73,4 @@ private struct Heap {
 
 private protocol Buffer { var capacity: Int { get } }
 extension Array: Buffer {}
+extension Dictionary: Buffer {}

@@ -53,10 +53,8 @@ import Testing
         all["a resource has one contention"] = { _ = $0.contentions.add(Contention(key: $0.key)) }
         all["a request leaves the queue once"] = { _ in
             var queue = WaiterQueue()
-            for index in 0...1 {
-                _ = queue.append(Waiter(index: index))
-            }
-            for _ in 1...2 { _ = queue.remove(WaiterQueue.Index(0)) }
+            for index in 0...1 { queue.append(index) }
+            for _ in 1...2 { queue.remove(0) }
         }
         all["a request joins once"] = {
             for _ in 1...2 { $0.waiting.join(0, key: $0.key, deadline: .distantFuture, at: $0.batch.context) }

@@ -8,8 +8,8 @@ struct Contention: Sendable {
     var head: Int?
     var isHeld = false
     var queue = WaiterQueue()
-    /// The number of queued requests whose wait is over, and whose answer is not known yet.
-    var overdueCount = 0
+    /// The queued requests whose wait is over, and whose answer is not known yet. For look-up only.
+    var overdue: Set<Int> = []
     /// What the nodes last said, if it answers queued requests too.
     var latestRefusal: Refusal?
     /// Since when this process has had the lock without a break; the distant future if it has not.
@@ -25,4 +25,9 @@ struct Contention: Sendable {
     }
 
     var isIdle: Bool { head == nil && queue.isEmpty }
+
+    mutating func dequeue(_ index: Int) {
+        queue.remove(index)
+        overdue.remove(index)
+    }
 }

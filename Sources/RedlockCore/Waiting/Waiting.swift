@@ -21,8 +21,8 @@ struct Waiting: Sendable {
         case none
         /// It is the only request for its resource, as most are. Its contention is made when another request comes, or it listens.
         case alone(ResourceKey, isHeld: Bool)
-        /// The queue index is nil for the head.
-        case contending(Int32, WaiterQueue.Index?)
+        /// It is the head of the contention with this index, or in its queue.
+        case contending(Int, isQueued: Bool)
     }
 
     private var contentions = ContentionTable()
@@ -48,7 +48,7 @@ struct Waiting: Sendable {
 
     /// The index of a request's contention; nil if it has none, or is alone.
     private func contention(of index: Int) -> Int? {
-        if case .contending(let entry, _) = member(index) { Int(entry) } else { nil }
+        if case .contending(let entry, _) = member(index) { entry } else { nil }
     }
 
     /// The same, but the contention of a request that is alone is made now.
@@ -56,7 +56,7 @@ struct Waiting: Sendable {
         guard case .alone(let key, let isHeld) = member(index) else { return contention(of: index) }
         uncontended[key.shortDigest] = nil
         let entry = contentions.add(Contention(key: key, head: index))
-        members[index] = .contending(Int32(entry), nil)
+        members[index] = .contending(entry, isQueued: false)
         if isHeld {
             contentions[entry].isHeld = true
             contentions[entry].busySince = now
@@ -83,10 +83,11 @@ extension Waiting {
         if contentions[entry].isIdle {
             contentions[entry].head = index
             contentions[entry].lingersUntil = .distantFuture
-            members[index] = .contending(Int32(entry), nil)
+            members[index] = .contending(entry, isQueued: false)
             turns.append((index, .tryNow))
         } else {
-            members[index] = .contending(Int32(entry), contentions[entry].queue.append(Waiter(index: index)))
+            contentions[entry].queue.append(index)
+            members[index] = .contending(entry, isQueued: true)
             turns.append((index, .queued(behind: contentions[entry].queue.count)))
             if deadline <= context.now { endWait(of: index) }
         }
@@ -97,12 +98,11 @@ extension Waiting {
         switch member(index) {
         case .none: return
         case .alone(let key, _): uncontended[key.shortDigest] = nil
-        case .contending(let entry, let queued?):
-            if contentions[Int(entry)].queue.remove(queued).isOverdue { contentions[Int(entry)].overdueCount -= 1 }
-        case .contending(let entry, nil):
-            contentions[Int(entry)].head = nil
-            contentions[Int(entry)].isHeld = false
-            vacated.append(Int(entry))
+        case .contending(let entry, isQueued: true): contentions[entry].dequeue(index)
+        case .contending(let entry, isQueued: false):
+            contentions[entry].head = nil
+            contentions[entry].isHeld = false
+            vacated.append(entry)
         }
         members[index] = .none
     }
@@ -114,11 +114,10 @@ extension Waiting {
             retire(entry, effects: &effects)
             return true
         }
-        let waiter = contentions[entry].queue.remove(next)
-        if waiter.isOverdue { contentions[entry].overdueCount -= 1 }
-        contentions[entry].head = waiter.index
-        members[waiter.index] = .contending(Int32(entry), nil)
-        turns.append((waiter.index, turnOfNewHead(entry, at: &effects.context)))
+        contentions[entry].dequeue(next)
+        contentions[entry].head = next
+        members[next] = .contending(entry, isQueued: false)
+        turns.append((next, turnOfNewHead(entry, at: &effects.context)))
         return true
     }
 
@@ -154,8 +153,7 @@ extension Waiting {
 
     /// Ends the wait of a queued request. If nothing is known yet, its answer follows when the head has one.
     mutating func endWait(of index: Int) {
-        guard case .contending(let storedEntry, let queued?) = member(index) else { return }
-        let entry = Int(storedEntry)
+        guard case .contending(let entry, isQueued: true) = member(index) else { return }
         if contentions[entry].isHeld, let holder = contentions[entry].head {
             turns.append((index, .refuseBehindHolder(holder)))
         } else if var refusal = contentions[entry].latestRefusal {
@@ -164,19 +162,15 @@ extension Waiting {
             refusal.pause = nil
             turns.append((index, .refuse(refusal)))
         } else {
-            guard !contentions[entry].queue[queued].isOverdue else { return }
-            contentions[entry].queue[queued].isOverdue = true
-            contentions[entry].overdueCount += 1
-            return turns.append((index, .overdue))
+            if contentions[entry].overdue.insert(index).inserted { turns.append((index, .overdue)) }
+            return
         }
         leave(index)
     }
 
     /// Lets a request go on waiting in the queue, whose wait was over.
     mutating func resumeWait(of index: Int) {
-        guard case .contending(let entry, let queued?) = member(index) else { return }
-        contentions[Int(entry)].queue[queued].isOverdue = false
-        contentions[Int(entry)].overdueCount -= 1
+        if let entry = contention(of: index) { contentions[entry].overdue.remove(index) }
     }
 
     /// Forgets that the head of a request's contention found the nodes unavailable, so that its next attempt gives the answer.
@@ -188,22 +182,21 @@ extension Waiting {
     }
 
     private mutating func answerOverdue(_ entry: Int) {
-        guard contentions[entry].overdueCount > 0 else { return }
-        var overdue: [Int] = []
-        let queue = contentions[entry].queue
-        queue.forEach { if queue[$0].isOverdue { overdue.append(queue[$0].index) } }
-        for index in overdue { endWait(of: index) }
+        let overdue = contentions[entry].overdue
+        guard !overdue.isEmpty else { return }
+        let inOrder = contentions[entry].queue.all.filter(overdue.contains)
+        for index in inOrder { endWait(of: index) }
     }
 
     /// What is ahead of a request in this process; nil unless it is queued.
     func ahead(of index: Int) -> Refusal.Ahead? {
-        guard case .contending(let entry, _?) = member(index) else { return nil }
-        return contentions[Int(entry)].isHeld ? .holder : .contender
+        guard case .contending(let entry, isQueued: true) = member(index) else { return nil }
+        return contentions[entry].isHeld ? .holder : .contender
     }
 
     /// The head of a request's contention, if a request behind it has no time left and waits for its outcome.
     func headWithOverdue(of index: Int) -> Int? {
-        contention(of: index).flatMap { contentions[$0].overdueCount > 0 ? contentions[$0].head : nil }
+        contention(of: index).flatMap { contentions[$0].overdue.isEmpty ? nil : contentions[$0].head }
     }
 }
 
@@ -294,11 +287,10 @@ extension Waiting {
         case .alone(let key, let isHeld):
             guard uncontended[key.shortDigest] == Int32(index), contentions.index(of: key) == nil else { return nil }
             return isHeld ? .held : .asking
-        case .contending(let entry, let queued?):
-            return contentions[Int(entry)].queue[queued].index == index ? .queued : nil
-        case .contending(let entry, nil):
-            guard contentions[Int(entry)].head == index else { return nil }
-            return contentions[Int(entry)].isHeld ? .held : .asking
+        case .contending(let entry, isQueued: true): return contentions[entry].queue.contains(index) ? .queued : nil
+        case .contending(let entry, isQueued: false):
+            guard contentions[entry].head == index else { return nil }
+            return contentions[entry].isHeld ? .held : .asking
         }
     }
 
