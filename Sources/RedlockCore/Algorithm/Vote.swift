@@ -59,11 +59,10 @@ typealias NodeFailure = (node: Int, failure: Vote.Failure)
 
 /// The counted votes of one attempt or extension.
 ///
-/// Most votes are kept as a set of nodes for each kind. An array of votes for each attempt would cost more than counting
-/// them.
+/// Decisions read a set of nodes for each kind of vote. A round in which all nodes grant needs no array.
 package struct Tally: Sendable {
-    /// The votes of ``failed`` and ``tooLow``, which say more than their kind, by node. Empty before the first one.
-    private var details: [Vote] = []
+    /// The votes of the nodes that have not granted, by node. Empty before the first one.
+    private var others: [Vote] = []
     private let nodes: NodeSet
     package private(set) var granted = NodeSet()
     /// Nodes that refused: the key is held by another, or missing.
@@ -71,8 +70,6 @@ package struct Tally: Sendable {
     package private(set) var failed = NodeSet()
     /// Nodes that granted, but did not accept the fencing token.
     package private(set) var tooLow = NodeSet()
-    private var missing = NodeSet()
-    private var notAsked = NodeSet()
 
     package init(nodes: Int) {
         self.nodes = NodeSet(first: nodes)
@@ -81,40 +78,24 @@ package struct Tally: Sendable {
     /// Records a vote. A later vote of a node replaces an earlier one: an answer after the time-out still counts.
     mutating func record(_ vote: Vote, of node: Int) {
         precondition(nodes.contains(node), "only a node of the list votes")
-        let one = NodeSet(node)
-        granted = granted.subtracting(one)
-        refused = refused.subtracting(one)
-        failed = failed.subtracting(one)
-        tooLow = tooLow.subtracting(one)
-        missing = missing.subtracting(one)
-        notAsked = notAsked.subtracting(one)
+        granted.remove(node)
+        refused.remove(node)
+        failed.remove(node)
+        tooLow.remove(node)
         switch vote {
-        case .pending: break
-        case .notAsked: notAsked.insert(node)
-        case .granted: granted.insert(node)
-        case .heldByAnother: refused.insert(node)
-        case .missing:
-            refused.insert(node)
-            missing.insert(node)
-        case .fencingTokenTooLow:
-            tooLow.insert(node)
-            keep(vote, of: node)
-        case .failed:
-            failed.insert(node)
-            keep(vote, of: node)
+        case .granted: return granted.insert(node)
+        case .heldByAnother, .missing: refused.insert(node)
+        case .fencingTokenTooLow: tooLow.insert(node)
+        case .failed: failed.insert(node)
+        case .pending, .notAsked: break
         }
-    }
-
-    private mutating func keep(_ vote: Vote, of node: Int) {
-        if details.isEmpty { details = [Vote](repeating: .pending, count: nodes.count) }
-        details[node] = vote
+        if others.isEmpty { others = Array(repeating: .pending, count: nodes.count) }
+        others[node] = vote
     }
 
     package subscript(node: Int) -> Vote {
         if granted.contains(node) { return .granted }
-        if failed.contains(node) || tooLow.contains(node) { return details[node] }
-        if refused.contains(node) { return missing.contains(node) ? .missing : .heldByAnother }
-        return notAsked.contains(node) ? .notAsked : .pending
+        return others.isEmpty ? .pending : others[node]
     }
 
     /// The votes of all nodes, in their order.
