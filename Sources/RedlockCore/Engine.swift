@@ -156,7 +156,7 @@ extension Engine {
     }
 
     private mutating func routeNodeEvents(effects: inout Effects) {
-        while let (node, event) = effects.nodes.nextEvent(&effects.batch) {
+        while let (node, event) = effects.nodes.nextEvent() {
             if case .failed(.adminRequest(let id), let failure) = event {
                 adminRequests.record(.failed(failure), answer: nil, from: node, id: id, into: &effects.batch)
             } else {
@@ -167,7 +167,7 @@ extension Engine {
 
     /// Follows up one input, or one answer of many, so that a batch has the same effect as its parts one by one.
     private mutating func finishInput(effects: inout Effects) {
-        if effects.nodes.hasEvents { routeNodeEvents(effects: &effects) }
+        routeNodeEvents(effects: &effects)
         requests.settle(effects: &effects)
         if shutdown == .draining, isDrained(effects.nodes) { awaitVotes(effects: &effects) }
     }
@@ -206,7 +206,7 @@ extension Engine {
 
     /// A quorum has decided each release, but the slower nodes would keep their keys if the connections were closed now.
     private mutating func awaitVotes(effects: inout Effects) {
-        effects.nodes.dropQueued()
+        effects.nodes.dropQueued(&effects.batch)
         routeNodeEvents(effects: &effects)
         shutdown = .awaitingVotes
         effects.batch.directives.append(.awaitVotes)

@@ -40,7 +40,7 @@ extension NodeSession {
 
     /// The vote of a command that was never sent, because too few nodes had capacity.
     var failureWithoutCapacity: Vote.Failure {
-        if case .backingOff(_, let reason) = dialer.phase { return .unreachable(reason) }
+        if case .backingOff = dialer.phase { return .unreachable(dialer.lastFailure) }
         return isStalled ? .stalled : .overloaded
     }
 }

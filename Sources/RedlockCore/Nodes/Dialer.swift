@@ -1,20 +1,8 @@
-/// The state of a node's connection, and when to dial again.
-///
-///     idle → connecting → ready → backing off → connecting → …
-///
-/// A dial that fails backs off too, and a shutdown leads from any phase to `closed`.
+/// The state of a node's connection for commands, and when to dial again.
 struct Dialer: Sendable {
-    enum Phase: Hashable, Sendable {
-        case idle
-        /// Being dialled and identified.
-        case connecting(ConnectionID, deadline: Instant)
-        /// Commands may be sent.
-        case ready(ConnectionID)
-        case backingOff(until: Instant, reason: String)
-        case closed
-    }
-
-    private(set) var phase = Phase.idle
+    private(set) var phase = ConnectionPhase.idle
+    /// Why the last connection has ended, or the last dial has failed.
+    private(set) var lastFailure = ""
     /// Until when requests wait for the node, which has no connection or has stalled; nil while it answers.
     private(set) var expectedBack: Instant?
     private(set) var dialledAt = Instant(nanoseconds: 0)
@@ -29,22 +17,9 @@ struct Dialer: Sendable {
     /// Nil while there is a connection, and before the first one.
     private var reportedOutage: Outage?
 
-    var isReady: Bool { if case .ready = phase { true } else { false } }
-
-    var connection: ConnectionID? {
-        switch phase {
-        case .connecting(let connection, _), .ready(let connection): connection
-        case .idle, .backingOff, .closed: nil
-        }
-    }
-
-    /// When the dial times out, or the next one begins.
-    var deadline: Instant {
-        switch phase {
-        case .connecting(_, let end), .backingOff(let end, _): end
-        case .idle, .ready, .closed: .distantFuture
-        }
-    }
+    var isReady: Bool { phase.isReady }
+    var connection: ConnectionID? { phase.connection }
+    var deadline: Instant { phase.deadline }
 
     var firstDialDeadline: Instant? { isFirstDial && deadline < .distantFuture ? deadline : nil }
 
@@ -81,7 +56,8 @@ struct Dialer: Sendable {
         // The pause counts from the start of a dial, so that one which hangs does not cost a holder its time to reclaim.
         let pauseStart = isReady ? context.now : dialledAt
         let delay = min(Limits.reconnectDelay(after: failures, random: context.random()), context.policy.probeInterval)
-        phase = .backingOff(until: max(pauseStart + delay, context.now), reason: reason)
+        phase = .backingOff(until: max(pauseStart + delay, context.now))
+        lastFailure = reason
         beginOutage(at: context)
         // A node that was never reached may have been down for long, so requests do not wait for it.
         let wasNeverReached = connectedAt == nil && kind != .notReady

@@ -2,18 +2,8 @@
 ///
 /// It only makes attempts earlier. Nothing waits for it, and its loss only costs time.
 struct Listener: Sendable {
-    enum Phase: Hashable, Sendable {
-        /// No request waits, or the node's other connection is down. Can become connecting.
-        case idle
-        /// Can become ready, backing off, or idle.
-        case connecting(ConnectionID, deadline: Instant)
-        /// Can become backing off, or idle.
-        case ready(ConnectionID)
-        /// Can become connecting, or idle.
-        case backingOff(until: Instant)
-    }
-
-    private(set) var phase = Phase.idle
+    /// It is idle again when no request waits, or the node's other connection is down.
+    private(set) var phase = ConnectionPhase.idle
     /// Contentions whose subscription is not answered yet, oldest first.
     private var unanswered = Deque<ContentionID>()
     /// The node refused a subscription on this connection, so no more are sent.
@@ -21,22 +11,9 @@ struct Listener: Sendable {
     private var failures = 0
     private var connectedAt = Instant(nanoseconds: 0)
 
-    var connection: ConnectionID? {
-        switch phase {
-        case .connecting(let connection, _), .ready(let connection): connection
-        case .idle, .backingOff: nil
-        }
-    }
-
-    var isReady: Bool { if case .ready = phase { true } else { false } }
-
-    /// When the dial times out, or the next one begins.
-    var deadline: Instant {
-        switch phase {
-        case .connecting(_, let end), .backingOff(let end): end
-        case .idle, .ready: .distantFuture
-        }
-    }
+    var isReady: Bool { phase.isReady }
+    var connection: ConnectionID? { phase.connection }
+    var deadline: Instant { phase.deadline }
 }
 
 extension Listener {

@@ -102,7 +102,7 @@ extension NodeSession {
         case .ready where isStalled && trust.alias == nil: return .stalled
         case .ready: return trust.reasonNotToSend(content, at: now, policy: policy)
         case .connecting where !content.command.isRepair: return nil
-        case .backingOff(_, let reason): return .unreachable(reason)
+        case .backingOff: return .unreachable(dialer.lastFailure)
         case .idle, .connecting, .closed: return .unreachable("not connected")
         }
     }

@@ -21,18 +21,9 @@ struct Nodes: Sendable {
         case received(Channel.Message, ResourceKey)
     }
 
-    /// Work that waits until the events before it have been handled.
-    private enum Pending: Sendable {
-        case event(Event)
-        case unanswered(PendingCommand, Vote.Failure)
-        case listen
-    }
-
     let all: NodeSet
     private var sessions: [NodeSession]
     private var subscriptions: Subscriptions
-    /// Nodes that were reported because they deny notifications.
-    private var denyingNotifications = NodeSet()
     /// A node may accept a connection, and still deny the acquires on it.
     private var connectionDenials: Denials
     private var acquireDenials: Denials
@@ -43,7 +34,7 @@ struct Nodes: Sendable {
     /// The commands of all broadcasts, to each node.
     private(set) var commands = 0
     /// Empty between inputs.
-    private var pending = Deque<(node: Int, Pending)>()
+    private var events = Deque<(node: Int, Event)>()
 
     init(count: Int, inFlightLimit: ClosedRange<Int> = Limits.inFlightLimit) {
         all = NodeSet(first: count)
@@ -53,25 +44,22 @@ struct Nodes: Sendable {
         acquireDenials = Denials(nodes: count)
     }
 
-    var hasEvents: Bool { !pending.isEmpty }
+    var hasEvents: Bool { !events.isEmpty }
 
     /// Returns the next event. Call it after each input until it returns nil.
-    mutating func nextEvent(_ batch: inout Batch) -> (node: Int, Event)? {
-        while let (node, work) = pending.popFirst() {
-            switch work {
-            case .event(let event):
-                return (node, event)
-            case .unanswered(let entry, let failure):
-                batch.endPart(of: entry.broadcast, on: node)
-                return (node, .failed(entry.purpose, failure))
-            case .listen:
-                listen(node, into: &batch)
-            }
-        }
-        return nil
-    }
+    mutating func nextEvent() -> (node: Int, Event)? { events.popFirst() }
 
-    private mutating func post(_ event: Event, of node: Int) { pending.append((node, .event(event))) }
+    private mutating func post(_ event: Event, of node: Int) { events.append((node, event)) }
+
+    /// Ends commands that get no answer in time.
+    private mutating func fail(
+        _ commands: [PendingCommand], on node: Int, with failure: Vote.Failure, into batch: inout Batch
+    ) {
+        for command in commands {
+            batch.endPart(of: command.broadcast, on: node)
+            post(.failed(command.purpose, failure), of: node)
+        }
+    }
 }
 
 // MARK: - Trust
@@ -322,7 +310,7 @@ extension Nodes {
         _ answer: Answer, of node: Int, on connection: ConnectionID, isWanted: (Purpose) -> Bool,
         into batch: inout Batch
     ) -> (content: PendingCommand.Content, vote: Vote)? {
-        precondition(pending.isEmpty, "a node is distrusted before its next vote is counted")
+        precondition(events.isEmpty, "a node is distrusted before its next vote is counted")
         guard case .ready(connection) = sessions[node].dialer.phase else { return nil }
         guard !sessions[node].inFlight.all.isEmpty else {
             disconnect(node, reason: "it sent an unexpected reply", kind: .unreachable, into: &batch)
@@ -472,14 +460,14 @@ extension Nodes {
             carryOut(
                 sessions[node].open(connection, facts: facts, isWanted: isWanted, in: &batch), on: node, into: &batch)
             handleDataLoss(of: node, since: before, into: &batch)
-            pending.append((node, .listen))
+            listen(node, into: &batch)
         }
     }
 
     private mutating func carryOut(_ flush: NodeSession.Flush, on node: Int, into batch: inout Batch) {
         batch.send(flush.send, to: node)
         for entry in flush.unwanted { batch.endPart(of: entry.broadcast, on: node) }
-        for (entry, failure) in flush.failed { pending.append((node, .unanswered(entry, failure))) }
+        for (entry, failure) in flush.failed { fail([entry], on: node, with: failure, into: &batch) }
     }
 
     mutating func handleDisconnect(
@@ -500,13 +488,13 @@ extension Nodes {
         acquireDenials.forget(node)
         endConfirmation(node, into: &batch)
         sessions.startHandover(of: node, at: batch.context)
-        if end.isNewOutage, case .backingOff(let until, _) = sessions[node].dialer.phase, !batch.isShuttingDown {
-            batch.report(.disconnected(node: node, reason: reason, retryAt: until))
+        if end.isNewOutage, !batch.isShuttingDown {
+            batch.report(.disconnected(node: node, reason: reason, retryAt: sessions[node].dialer.deadline))
         }
         // The cause may have ended the other connection too, and nothing would show that.
         stopListening(node, into: &batch)
         for _ in 0..<end.droppedReleases { batch.report(.releaseDropped(node: node)) }
-        for entry in end.undecided { pending.append((node, .unanswered(entry, end.failure))) }
+        fail(end.undecided, on: node, with: end.failure, into: &batch)
     }
 
     private mutating func disconnect(
@@ -518,11 +506,9 @@ extension Nodes {
     }
 
     /// Fails the commands that wait for a connection, so that a shutdown does not wait for a node that it does not need.
-    mutating func dropQueued() {
+    mutating func dropQueued(_ batch: inout Batch) {
         for node in all {
-            for entry in sessions[node].removeQueued() {
-                pending.append((node, .unanswered(entry, .unreachable("shut down"))))
-            }
+            fail(sessions[node].removeQueued(), on: node, with: .unreachable("shut down"), into: &batch)
         }
     }
 
@@ -566,8 +552,8 @@ extension Nodes {
         case .unsubscribed: break
         case .refused(let text):
             post(.subscription(subscriptions[node].takeRefused(), isConfirmed: false), of: node)
-            if !denyingNotifications.contains(node) { batch.report(.notificationsDenied(node: node, reason: text)) }
-            denyingNotifications.insert(node)
+            sessions[node].trust.warn(
+                .notifications, report: .notificationsDenied(node: node, reason: text), into: &batch)
         }
     }
 
@@ -630,7 +616,7 @@ extension Nodes {
 
     /// Does one thing that is due; false if nothing is left.
     mutating func handleNextDue(_ timer: inout Timer, isHolding: Bool, into batch: inout Batch) -> Bool {
-        precondition(pending.isEmpty, "time-outs are counted one by one")
+        precondition(events.isEmpty, "time-outs are counted one by one")
         let node = timer.node
         let wasStalled = sessions[node].isStalled
         guard timer.stepsLeft > 0,
@@ -651,7 +637,7 @@ extension Nodes {
         case .send(let command): batch.directives.append(.send(command, to: node))
         case .connect: connect(node, into: &batch)
         case .disconnect(let reason, let kind): disconnect(node, reason: reason, kind: kind, into: &batch)
-        case .timedOut(let entry): pending.append((node, .unanswered(entry, .timedOut)))
+        case .timedOut(let entry): fail([entry], on: node, with: .timedOut, into: &batch)
         }
         return true
     }

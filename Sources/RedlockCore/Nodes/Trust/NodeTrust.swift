@@ -167,7 +167,7 @@ struct NodeTrust: Sendable {
 
     /// What is reported once for each node.
     enum Warning {
-        case facts, clock, eviction
+        case facts, clock, eviction, notifications
     }
 
     mutating func warn(_ warning: Warning, report: Report, into batch: inout Batch) {
