@@ -16,7 +16,7 @@ package struct Deque<Element> {
     private var head = 0
     private(set) var count = 0
 
-    var isEmpty: Bool { count == 0 }
+    package var isEmpty: Bool { count == 0 }
     package var first: Element? { isEmpty ? nil : ring[head] }
 
     package init() {}
@@ -82,7 +82,7 @@ package struct DeadlineQueue: Sendable {
         var index: Int32
 
         func precedes(_ other: Item) -> Bool {
-            deadline != other.deadline ? deadline < other.deadline : index < other.index
+            (deadline, index) < (other.deadline, other.index)
         }
     }
 

@@ -1,3 +1,4 @@
+internal import RedlockCore
 internal import RedlockPlatform
 
 /// Runs jobs that may block, so that they do not block the event loop.
@@ -15,16 +16,15 @@ final class SideThreads: Sendable {
     static let shared = SideThreads { job throws(ThreadError) in try startThread("redlock-cancel", job) }
 
     private struct State {
-        /// The queue is two stacks, so that a job leaves it whole. Freeing a job may run a `deinit` of the user.
-        var added: [Job] = []
-        var next: [Job] = []
+        /// No job may be freed under the mutex, because that may run a `deinit` of the user.
+        var jobs = Deque<Job>()
         var threads = 0
         /// Threads that are starting, or are between two jobs.
         var free = 0
 
         /// Returns whether the caller must start a thread, and counts that thread.
         mutating func addsThread() -> Bool {
-            guard !added.isEmpty || !next.isEmpty, free == 0, threads < maximumThreads else { return false }
+            guard !jobs.isEmpty, free == 0, threads < maximumThreads else { return false }
             threads += 1
             free = 1
             return true
@@ -32,13 +32,9 @@ final class SideThreads: Sendable {
 
         /// Returns the oldest job for a free thread; nil if that thread must end.
         mutating func take() -> Job? {
-            if next.isEmpty {
-                swap(&added, &next)
-                next.reverse()
-            }
             free -= 1
-            if next.isEmpty { threads -= 1 }
-            return next.popLast()
+            if jobs.isEmpty { threads -= 1 }
+            return jobs.popFirst()
         }
     }
 
@@ -52,7 +48,7 @@ final class SideThreads: Sendable {
     /// If the system refuses a thread, the job waits for one that runs. If none runs, it runs on the calling thread.
     func run(_ job: @escaping Job) {
         let addsThread = state.withLock { state in
-            state.added.append(job)
+            state.jobs.append(job)
             return state.addsThread()
         }
         if addsThread { addThread() }

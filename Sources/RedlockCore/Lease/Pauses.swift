@@ -42,16 +42,10 @@ struct Pauses: Sendable {
 
     /// The pauses that ended after this instant; nil if their total is shorter than `length`.
     func sum(since instant: Instant, atLeast length: Nanoseconds) -> Sum? {
-        var sum = Sum(length: .zero, end: instant)
-        var longest = Nanoseconds.zero
-        for pause in pauses where pause.end > instant {
-            sum.length = sum.length + pause.length
-            if pause.length >= longest {
-                longest = pause.length
-                sum.end = pause.end
-            }
-        }
-        return sum.length > .zero && sum.length >= length ? sum : nil
+        let recent = pauses.filter { $0.end > instant }
+        let total = recent.map(\.length).reduce(.zero, +)
+        guard total >= length, let longest = recent.reversed().max(by: { $0.length < $1.length }) else { return nil }
+        return Sum(length: total, end: longest.end)
     }
 }
 
