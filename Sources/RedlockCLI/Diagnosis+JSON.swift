@@ -18,7 +18,7 @@ extension Diagnosis {
         object.add("redlock", value: version)
         object.add("time", value: Timestamp.now)
         object.add("verdict", value: verdict.rawValue)
-        object.add("exit_code", value: Int(exitCode))
+        object.add("exit_code", value: exitCode)
         object.add("quorum", value: quorum)
         object.add("voting", value: voting)
         object.add("tolerates", value: tolerates)
@@ -58,32 +58,26 @@ extension ServerReport {
     fileprivate func add(to object: inout JSONObject) {
         object.add("round_trip_us", value: roundTrip.median.microseconds)
         object.add("longest_round_trip_us", value: roundTrip.longest.microseconds)
-        if let version {
-            object.add("server", value: version.product)
-            object.add("server_version", value: version.numbers.map(String.init).joined(separator: "."))
-        }
-        if let mode { object.add("mode", value: mode.rawValue) }
+        object.add("server", value: version?.product)
+        object.add("server_version", value: version?.numbers.map(String.init).joined(separator: "."))
+        object.add("mode", value: mode?.rawValue)
         if let isReplica { object.add("role", value: isReplica ? "replica" : "master") }
-        if let replicas { object.add("replicas", value: Int(replicas)) }
-        if let runID { object.add("run_id", value: runID) }
-        if let uptime { object.add("uptime_us", value: uptime.microseconds) }
+        object.add("replicas", value: replicas)
+        object.add("run_id", value: runID)
+        object.add("uptime_us", value: uptime?.microseconds)
         object.add("quarantine_left_us", value: quarantineLeft.microseconds)
-        if let keepsLog = persistence.keepsLog { object.add("appendonly", value: keepsLog) }
-        if let fsync = persistence.fsync { object.add("appendfsync", value: fsync) }
-        if let policy = memory.policy { object.add("maxmemory_policy", value: policy) }
-        if let limit = memory.limit { object.add("maxmemory_bytes", value: Int(limit)) }
-        if let used = memory.used { object.add("used_memory_bytes", value: Int(used)) }
-        if let evicted = memory.evictedKeys { object.add("evicted_keys", value: Int(evicted)) }
-        if let clock {
-            object.add("clock_offset_us", value: clock.offset.microseconds)
-            object.add("clock_uncertainty_us", value: clock.uncertainty.microseconds)
-        }
+        object.add("appendonly", value: persistence.keepsLog)
+        object.add("appendfsync", value: persistence.fsync)
+        object.add("maxmemory_policy", value: memory.policy)
+        object.add("maxmemory_bytes", value: memory.limit)
+        object.add("used_memory_bytes", value: memory.used)
+        object.add("evicted_keys", value: memory.evictedKeys)
+        object.add("clock_offset_us", value: clock?.offset.microseconds)
+        object.add("clock_uncertainty_us", value: clock?.uncertainty.microseconds)
         object.add("missing_permissions", values: missingPermissions.map(\.permission.rule))
-        if let security { object.add("tls", value: security.json) }
-        if let loop {
-            object.add("loop_share", value: loop.share)
-            object.add("loop_share_is_recent", value: loop.isRecent)
-        }
+        object.add("tls", value: security?.json)
+        object.add("loop_share", value: loop?.share)
+        object.add("loop_share_is_recent", value: loop?.isRecent)
     }
 }
 
@@ -92,7 +86,7 @@ extension ServerReport.Security {
         var object = JSONObject()
         object.add("protocol", value: peer.version)
         object.add("cipher", value: peer.cipher)
-        if let names = peer.names { object.add("names", value: names) }
+        object.add("names", value: peer.names)
         let chain = zip(peer.chain, timesLeft).map { certificate, left in
             var object = JSONObject()
             object.add("subject", value: certificate.subject)
@@ -100,7 +94,7 @@ extension ServerReport.Security {
             return object
         }
         object.add("chain", values: chain)
-        if let plainPort { object.add("plain_port", value: Int(plainPort)) }
+        object.add("plain_port", value: plainPort)
         return object
     }
 }

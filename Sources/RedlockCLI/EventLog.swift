@@ -57,18 +57,18 @@ struct EventLog: Sendable {
             if event.kind != .vote, !isRepetition { Console.complain("redlock: \(Self.withOptionNames("\(event)"))") }
         case .json:
             var object = JSONObject(event: event.kind.rawValue)
-            if let resource = event.resource { object.add("resource", value: resource.jsonText) }
-            if let node = event.node { object.add("node", value: node) }
-            if let run = event.run { object.add("run", value: run) }
-            if event.run != nil, let code = event.code { object.add("code", value: code.rawValue) }
-            if let lease = event.lease { object.add("lease", value: lease) }
+            object.add("resource", value: event.resource?.jsonText)
+            object.add("node", value: event.node)
+            object.add("run", value: event.run)
+            if event.run != nil { object.add("code", value: event.code?.rawValue) }
+            object.add("lease", value: event.lease)
             if event.position > 0 { object.add("position", value: event.position) }
             if event.attempt > 0 { object.add("attempt", value: event.attempt) }
-            if let token = event.fencingToken { object.add("fencing_token", value: Int(token)) }
-            if let remaining = event.remaining { object.add("remaining_us", value: remaining.microseconds) }
-            if let waited = event.waited { object.add("waited_us", value: waited.microseconds) }
-            if let held = event.held { object.add("held_us", value: held.microseconds) }
-            if let pause = event.pause { object.add("pause_us", value: pause.microseconds) }
+            object.add("fencing_token", value: event.fencingToken)
+            object.add("remaining_us", value: event.remaining?.microseconds)
+            object.add("waited_us", value: event.waited?.microseconds)
+            object.add("held_us", value: event.held?.microseconds)
+            object.add("pause_us", value: event.pause?.microseconds)
             if !event.reason.isEmpty { object.add("reason", value: Self.withOptionNames(event.reason)) }
             if !event.votes.isEmpty { object.add("votes", values: event.votes.map(\.json)) }
             Console.complain(object.text)
@@ -117,6 +117,15 @@ struct EventLog: Sendable {
         members(&object)
         Console.complain(object.text)
     }
+
+    /// Prints an event that the user need not know.
+    private func note(_ text: String, event: String, _ members: (inout JSONObject) -> Void) {
+        switch format {
+        case .quiet: break
+        case .text: Console.complain("redlock: \(text)")
+        case .json: log(event, members)
+        }
+    }
 }
 
 // MARK: - The command's own events
@@ -124,16 +133,10 @@ struct EventLog: Sendable {
 extension EventLog {
     /// Prints the first line: the settings as the program understood them.
     func started(_ redlock: Redlock) {
-        switch format {
-        case .quiet: break
-        case .text:
-            let nodes = redlock.nodes.count == 1 ? "1 node" : "\(redlock.nodes.count) nodes"
-            Console.complain("redlock: \(nodes), quorum \(redlock.quorum): \(redlock.nodes.joined(separator: ", "))")
-        case .json:
-            log("started") {
-                $0.add("nodes", values: redlock.nodes)
-                $0.add("quorum", value: redlock.quorum)
-            }
+        let nodes = redlock.nodes.count == 1 ? "1 node" : "\(redlock.nodes.count) nodes"
+        note("\(nodes), quorum \(redlock.quorum): \(redlock.nodes.joined(separator: ", "))", event: "started") {
+            $0.add("nodes", values: redlock.nodes)
+            $0.add("quorum", value: redlock.quorum)
         }
     }
 
@@ -194,33 +197,19 @@ extension EventLog {
     }
 
     func commandStarted(_ process: Int32) {
-        switch format {
-        case .quiet: break
-        case .text: Console.complain("redlock: command started, process \(process)")
-        case .json: log("commandStarted") { $0.add("process", value: Int(process)) }
-        }
+        note("command started, process \(process)", event: "commandStarted") { $0.add("process", value: process) }
     }
 
     func commandEnded(exitCode: Int32) {
-        switch format {
-        case .quiet: break
-        case .text: Console.complain("redlock: command ended, exit code \(exitCode)")
-        case .json: log("commandEnded") { $0.add("exit_code", value: Int(exitCode)) }
-        }
+        note("command ended, exit code \(exitCode)", event: "commandEnded") { $0.add("exit_code", value: exitCode) }
     }
 
     /// Prints that another machine has done the run, or is doing it. That is normal, so cron must not send a mail about it.
     func leftToOthers(_ run: ScheduledRun, of job: Resource, isDone: Bool) {
-        switch format {
-        case .quiet: break
-        case .text:
-            let state = isDone ? "is done already" : "is running in another process"
-            Console.complain("redlock: run '\(run.name.printable)' of '\(job)' \(state)")
-        case .json:
-            log(isDone ? "alreadyDone" : "alreadyRunning") {
-                $0.add("resource", value: job.jsonText)
-                $0.add("run", value: run.name)
-            }
+        let state = isDone ? "is done already" : "is running in another process"
+        note("run '\(run.name.printable)' of '\(job)' \(state)", event: isDone ? "alreadyDone" : "alreadyRunning") {
+            $0.add("resource", value: job.jsonText)
+            $0.add("run", value: run.name)
         }
     }
 
@@ -274,7 +263,7 @@ extension NodeVote {
 }
 
 extension Duration {
-    fileprivate var microseconds: Int {
+    var microseconds: Int {
         let (seconds, attoseconds) = components
         return Int(seconds) * 1_000_000 + Int(attoseconds / 1_000_000_000_000)
     }

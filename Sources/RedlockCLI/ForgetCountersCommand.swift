@@ -124,13 +124,13 @@ extension CounterRemoval.Report {
         object.add("version", value: 1)
         object.add("node", value: node)
         object.add("dry_run", value: isDry)
-        object.add("low_water_mark", value: Int(lowWaterMark))
-        object.add("numbers", value: Int(counters))
-        object.add("deleted", value: Int(deleted))
-        object.add("implausible", value: Int(implausible))
-        object.add("others", value: Int(others))
+        object.add("low_water_mark", value: lowWaterMark)
+        object.add("numbers", value: counters)
+        object.add("deleted", value: deleted)
+        object.add("implausible", value: implausible)
+        object.add("others", value: others)
         object.add("finished", value: failure == nil)
-        if let failure { object.add("failure", value: failure) }
+        object.add("failure", value: failure)
         return object.text
     }
 }

@@ -22,12 +22,11 @@ extension JobStatus? {
     var json: JSONObject {
         var object = JSONObject()
         object.add("state", value: map { $0.running == nil ? "idle" : "running" } ?? "never_ran")
-        let attempts = [
-            ("running", self?.running), ("interrupted", self?.interrupted), ("last_success", self?.lastSuccess),
-            ("last_failure", self?.lastFailure),
-        ]
-        for case (let name, let attempt?) in attempts { object.add(name, value: attempt.json) }
-        if let run = self?.lastSkipped { object.add("last_skipped", value: run) }
+        object.add("running", value: self?.running?.json)
+        object.add("interrupted", value: self?.interrupted?.json)
+        object.add("last_success", value: self?.lastSuccess?.json)
+        object.add("last_failure", value: self?.lastFailure?.json)
+        object.add("last_skipped", value: self?.lastSkipped)
         return object
     }
 }
@@ -42,9 +41,9 @@ extension JobStatus.Attempt {
         object.add("attempt", value: number)
         object.add("holder", value: holder)
         object.add("started_unix", value: Int(startTime.components.seconds))
-        if let duration { object.add("duration_us", value: Int(duration / .microseconds(1))) }
-        if let failure { object.add("reason", value: failure) }
-        if let exitCode { object.add("exit_code", value: Int(exitCode)) }
+        object.add("duration_us", value: duration?.microseconds)
+        object.add("reason", value: failure)
+        object.add("exit_code", value: exitCode)
         return object
     }
 }

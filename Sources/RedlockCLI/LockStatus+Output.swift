@@ -57,17 +57,17 @@ extension LockStatus {
         object.add("time", value: Timestamp.now)
         object.add("resource", value: resource.jsonText)
         object.add("state", value: state.rawValue)
-        object.add("exit_code", value: Int(exitCode))
+        object.add("exit_code", value: exitCode)
         owner?.add(to: &object)
         if kind != .exclusive { object.add("kind", value: kind.rawValue) }
-        if let permits { object.add("permits", value: permits) }
+        object.add("permits", value: permits)
         if kind != .exclusive {
             object.add("holders", values: holders.map(\.json))
             object.add("holder_count", value: holderCount)
         }
         if !waiters.isEmpty { object.add("waiters", values: waiters.map(\.json)) }
-        if let remaining { object.add("remaining_us", value: remaining.microseconds) }
-        if let fencingToken { object.add("fencing_token", value: Int(fencingToken)) }
+        object.add("remaining_us", value: remaining?.microseconds)
+        object.add("fencing_token", value: fencingToken)
         object.add("waiting", value: waiting)
         if hasWaitingWriter { object.add("writer_waits", value: true) }
         object.add("keys", value: keys)
@@ -78,10 +78,10 @@ extension LockStatus {
                 var object = JSONObject()
                 object.add("node", value: node.node)
                 node.owner?.add(to: &object)
-                if let remaining = node.remaining { object.add("remaining_us", value: remaining.microseconds) }
-                if let token = node.fencingToken { object.add("fencing_token", value: Int(token)) }
-                if let waiting = node.waiting { object.add("waiting", value: waiting) }
-                if let revision = node.revision { object.add("revision", value: Int(revision)) }
+                object.add("remaining_us", value: node.remaining?.microseconds)
+                object.add("fencing_token", value: node.fencingToken)
+                object.add("waiting", value: node.waiting)
+                object.add("revision", value: node.revision)
                 if let failure = node.failure {
                     object.add("failure", value: failure.kind.rawValue)
                     if !failure.detail.isEmpty { object.add("detail", value: failure.detail) }
@@ -125,8 +125,4 @@ extension LockStatus.Waiter {
         object.add("kind", value: kind.rawValue)
         return object
     }
-}
-
-extension Duration {
-    fileprivate var microseconds: Int { Int(self / .microseconds(1)) }
 }

@@ -1,6 +1,6 @@
 internal import RedlockJSON
 
-/// One JSON object on one line. Its members are written in the order in which they are added.
+/// One JSON object on one line. Its members are written in the order in which they are added. One that is nil is left out.
 package struct JSONObject {
     private var members: [JSON.Member] = []
 
@@ -16,22 +16,26 @@ package struct JSONObject {
 
     private var json: JSON { .object(members) }
 
-    package mutating func add(_ name: String, value: String) { add(name, value: .string(value)) }
+    package mutating func add(_ name: String, value: String?) { append(value.map(JSON.string), as: name) }
 
-    package mutating func add(_ name: String, value: Int) { add(name, value: JSON(value)) }
-
-    package mutating func add(_ name: String, value: Bool) { add(name, value: .bool(value)) }
-
-    /// Adds a number, rounded to thousandths.
-    package mutating func add(_ name: String, value: Double) {
-        add(name, value: .decimal((value * 1_000).rounded() / 1_000))
+    package mutating func add(_ name: String, value: (some BinaryInteger)?) {
+        append(value.map { JSON(Int($0)) }, as: name)
     }
 
-    package mutating func add(_ name: String, value: JSONObject) { add(name, value: value.json) }
+    package mutating func add(_ name: String, value: Bool?) { append(value.map(JSON.bool), as: name) }
 
-    package mutating func add(_ name: String, values: [JSONObject]) { add(name, value: .array(values.map(\.json))) }
+    /// Adds a number, rounded to thousandths.
+    package mutating func add(_ name: String, value: Double?) {
+        append(value.map { .decimal(($0 * 1_000).rounded() / 1_000) }, as: name)
+    }
 
-    package mutating func add(_ name: String, values: [String]) { add(name, value: .array(values.map { .string($0) })) }
+    package mutating func add(_ name: String, value: JSONObject?) { append(value?.json, as: name) }
 
-    private mutating func add(_ name: String, value: JSON) { members.append(JSON.Member(name, value: value)) }
+    package mutating func add(_ name: String, values: [JSONObject]) { append(.array(values.map(\.json)), as: name) }
+
+    package mutating func add(_ name: String, values: [String]) { append(.array(values.map(JSON.string)), as: name) }
+
+    private mutating func append(_ value: JSON?, as name: String) {
+        if let value { members.append(JSON.Member(name, value: value)) }
+    }
 }
