@@ -46,12 +46,9 @@ package struct BlockingConnection: ~Copyable {
         expecting content: ReplyReader.Content = .answers
     ) throws(Failure) {
         let addresses = try Self.addresses(of: address)
-        let security: (any TransportSecurity)?
-        do throws(TLSFailure) {
+        let security = try Self.withTLS { () throws(TLSFailure) in
             try connector?.readFiles()
-            security = try connector?.connect()
-        } catch {
-            throw .tls(error)
+            return try connector?.connect()
         }
         let descriptor = try Self.dial(addresses, until: deadline)
         do throws(Failure) {
@@ -70,10 +67,8 @@ package struct BlockingConnection: ~Copyable {
         switch address.endpoint {
         case .unix(let path): return [SocketAddress(path: path)]
         case .tcp(let host, let port):
-            switch SocketAddress.resolve(host: host, port: port, numeric: false) {
-            case .success(let found): return found
-            case .failure(let error): throw .name(error.description)
-            }
+            let found = SocketAddress.resolve(host: host, port: port, numeric: false)
+            return try found.mapError { Failure.name($0.description) }.get()
         }
     }
 
@@ -82,10 +77,8 @@ package struct BlockingConnection: ~Copyable {
         do throws(Failure) {
             let descriptor = try dial(addresses(of: address), until: deadline)
             defer { _ = close(descriptor) }
-            guard send(bytes, to: descriptor, until: deadline) == nil else { return nil }
-            var first: UInt8?
-            _ = unsafe try receive(from: descriptor, until: deadline) { first = unsafe $0.first }
-            return first
+            try send(bytes, to: descriptor, until: deadline)
+            return try receive(from: descriptor, until: deadline).first
         } catch {
             return nil
         }
@@ -94,10 +87,7 @@ package struct BlockingConnection: ~Copyable {
     private static func dial(_ addresses: [SocketAddress], until deadline: Int64) throws(Failure) -> Int32 {
         var last = Failure.name("the host has no address")
         for address in addresses {
-            switch dial(address, until: deadline) {
-            case .success(let descriptor): return descriptor
-            case .failure(let failure): last = failure
-            }
+            do { return try dial(address, until: deadline) } catch { last = error }
         }
         throw last
     }
@@ -106,20 +96,17 @@ package struct BlockingConnection: ~Copyable {
         _ descriptor: Int32, security: any TransportSecurity, until deadline: Int64
     ) throws(Failure) {
         while true {
-            let isDone: Bool
-            do throws(TLSFailure) {
-                isDone = try security.handshake()
-            } catch {
-                throw .tls(error)
-            }
-            var bytes: [UInt8] = []
-            security.takeOutput(into: &bytes)
-            if let failure = send(bytes, to: descriptor, until: deadline) { throw failure }
+            let isDone = try withTLS(security.handshake)
+            try sendOutput(of: security, to: descriptor, until: deadline)
             if isDone { return }
-            if unsafe try receive(from: descriptor, until: deadline, { unsafe security.receive($0) }) == 0 {
-                throw .ended("the node closed the connection during the TLS handshake")
-            }
+            let bytes = try receive(from: descriptor, until: deadline)
+            guard !bytes.isEmpty else { throw .ended("the node closed the connection during the TLS handshake") }
+            unsafe bytes.withUnsafeBytes(security.receive)
         }
+    }
+
+    private static func withTLS<Value>(_ body: () throws(TLSFailure) -> Value) throws(Failure) -> Value {
+        do { return try body() } catch { throw .tls(error) }
     }
 
     deinit {
@@ -129,24 +116,20 @@ package struct BlockingConnection: ~Copyable {
         _ = close(descriptor)
     }
 
-    private static func dial(_ address: SocketAddress, until deadline: Int64) -> Result<Int32, Failure> {
-        let descriptor: Int32
-        switch address.connectedSocket() {
-        case .success(let socket): descriptor = socket
-        case .failure(let error): return .failure(failure(error.number))
-        }
+    private static func dial(_ address: SocketAddress, until deadline: Int64) throws(Failure) -> Int32 {
+        let descriptor = try address.connectedSocket().mapError { failure($0.number) }.get()
         guard wait(for: descriptor, events: POLLOUT, until: deadline) else {
             _ = close(descriptor)
-            return .failure(.connectTimedOut)
+            throw .connectTimedOut
         }
         var number: Int32 = 0
         var size = socklen_t(MemoryLayout<Int32>.size)
         _ = unsafe getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &number, &size)
         guard number == 0 else {
             _ = close(descriptor)
-            return .failure(failure(number))
+            throw failure(number)
         }
-        return .success(descriptor)
+        return descriptor
     }
 
     private static func failure(_ number: Int32) -> Failure {
@@ -183,7 +166,8 @@ extension BlockingConnection {
 
     /// Sends `count` formatted commands in one write, and waits for a reply to each.
     package mutating func ask(formatted bytes: [UInt8], count: Int) throws(Failure) -> [Reply] {
-        let problem = send(bytes)
+        var problem: Failure?
+        do { try send(bytes) } catch { problem = error }
         var replies: [Reply] = []
         do throws(Failure) {
             while replies.count < count { replies.append(try nextReply()) }
@@ -200,19 +184,21 @@ extension BlockingConnection {
         try ask([command])[0]
     }
 
-    private func send(_ bytes: [UInt8]) -> Failure? {
-        guard let security else { return Self.send(bytes, to: descriptor, until: deadline) }
-        do throws(TLSFailure) {
-            try security.write(bytes)
-        } catch {
-            return .tls(error)
-        }
-        var sealed: [UInt8] = []
-        security.takeOutput(into: &sealed)
-        return Self.send(sealed, to: descriptor, until: deadline)
+    private func send(_ bytes: [UInt8]) throws(Failure) {
+        guard let security else { return try Self.send(bytes, to: descriptor, until: deadline) }
+        try Self.withTLS { () throws(TLSFailure) in try security.write(bytes) }
+        try Self.sendOutput(of: security, to: descriptor, until: deadline)
     }
 
-    private static func send(_ bytes: [UInt8], to descriptor: Int32, until deadline: Int64) -> Failure? {
+    private static func sendOutput(of security: any TransportSecurity, to descriptor: Int32, until deadline: Int64)
+        throws(Failure)
+    {
+        var sealed: [UInt8] = []
+        security.takeOutput(into: &sealed)
+        try send(sealed, to: descriptor, until: deadline)
+    }
+
+    private static func send(_ bytes: [UInt8], to descriptor: Int32, until deadline: Int64) throws(Failure) {
         var rest = bytes[...]
         while !rest.isEmpty {
             let sent = unsafe rest.withUnsafeBytes {
@@ -221,75 +207,59 @@ extension BlockingConnection {
             if sent >= 0 {
                 rest = rest.dropFirst(sent)
             } else if errno == EAGAIN {
-                guard wait(for: descriptor, events: POLLOUT, until: deadline) else { return .answerTimedOut }
+                guard wait(for: descriptor, events: POLLOUT, until: deadline) else { throw .answerTimedOut }
             } else if errno != EINTR {
-                return .ended(describeError(errno))
+                throw .ended(describeError(errno))
             }
         }
-        return nil
     }
 
-    /// Waits for bytes and passes them to `body`. Returns their number, or zero at the end of the connection.
-    private static func receive(
-        from descriptor: Int32, until deadline: Int64, _ body: (UnsafeRawBufferPointer) -> Void
-    ) throws(Failure) -> Int {
+    /// Waits for bytes. Returns none at the end of the connection.
+    private static func receive(from descriptor: Int32, until deadline: Int64) throws(Failure) -> ArraySlice<UInt8> {
         var buffer = [UInt8](repeating: 0, count: readBytes)
-        while true {
-            guard wait(for: descriptor, events: POLLIN, until: deadline) else { throw .answerTimedOut }
+        while wait(for: descriptor, events: POLLIN, until: deadline) {
             let count = unsafe recv(descriptor, &buffer, buffer.count, 0)
-            if count > 0 {
-                unsafe buffer.withUnsafeBytes { unsafe body(UnsafeRawBufferPointer(rebasing: $0[..<count])) }
-            }
-            if count >= 0 { return count }
+            if count >= 0 { return buffer[..<count] }
             guard errno == EINTR || errno == EAGAIN else { throw .ended(describeError(errno)) }
         }
+        throw .answerTimedOut
     }
 
     private func nextReply() throws(Failure) -> Reply {
         while true {
-            do throws(ReplyReader.ProtocolError) {
-                if let reply = try reader.next() { return reply }
-            } catch {
-                throw .notRedis(error.description)
-            }
-            if try readSealed() { continue }
-            var failure: Failure?
-            let count = unsafe try Self.receive(from: descriptor, until: deadline) { bytes in
-                if let security { unsafe security.receive(bytes) } else { failure = unsafe feed(bytes) }
-            }
-            if let failure { throw failure }
-            // A TLS alert may have the reason.
-            if count == 0, try !readSealed() { throw .ended("the node closed the connection") }
+            if let reply = try parse(reader.next) { return reply }
+            let bytes = try receivePlaintext()
+            guard !bytes.isEmpty else { throw .ended("the node closed the connection") }
+            try parse { unsafe try bytes.withUnsafeBytes(reader.feed) }
         }
     }
 
-    /// Decrypts a record and feeds it to the reader. Returns false if there is none.
-    private func readSealed() throws(Failure) -> Bool {
-        guard let security else { return false }
+    private func parse<Value>(_ step: () throws -> Value) throws(Failure) -> Value {
+        do { return try step() } catch { throw .notRedis("\(error)") }
+    }
+
+    /// Waits for bytes, and decrypts them if the connection has TLS. Returns none at its end.
+    private func receivePlaintext() throws(Failure) -> ArraySlice<UInt8> {
+        guard let security else { return try Self.receive(from: descriptor, until: deadline) }
+        while true {
+            let record = try decryptRecord(security)
+            guard record.isEmpty else { return record }
+            let sealed = try Self.receive(from: descriptor, until: deadline)
+            guard !sealed.isEmpty else { return [] }
+            unsafe sealed.withUnsafeBytes(security.receive)
+        }
+    }
+
+    /// Returns no bytes if no whole record has come.
+    private func decryptRecord(_ security: any TransportSecurity) throws(Failure) -> ArraySlice<UInt8> {
         var buffer = [UInt8](repeating: 0, count: Self.readBytes)
-        let outcome: Result<Int, TLSFailure> = unsafe buffer.withUnsafeMutableBytes { bytes in
-            do throws(TLSFailure) {
-                return .success(unsafe try security.read(into: bytes))
-            } catch {
-                return .failure(error)
+        do throws(TLSFailure) {
+            let count = unsafe try buffer.withUnsafeMutableBufferPointer { bytes throws(TLSFailure) in
+                unsafe try security.read(into: UnsafeMutableRawBufferPointer(bytes))
             }
-        }
-        switch outcome {
-        case .success(0): return false
-        case .success(let count):
-            let failure = unsafe buffer.withUnsafeBytes { unsafe feed(UnsafeRawBufferPointer(rebasing: $0[..<count])) }
-            if let failure { throw failure }
-            return true
-        case .failure(let failure): throw failure.kind == .closed ? .ended(failure.description) : .tls(failure)
-        }
-    }
-
-    private func feed(_ bytes: UnsafeRawBufferPointer) -> Failure? {
-        do throws(ReplyReader.ProtocolError) {
-            unsafe try reader.feed(bytes)
-            return nil
+            return buffer[..<count]
         } catch {
-            return .notRedis(error.description)
+            throw error.kind == .closed ? .ended(error.description) : .tls(error)
         }
     }
 }
