@@ -32,7 +32,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 unexport TESTS ONLY SLOW AGAIN
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help api bench charts check deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-sim sanitize sim lint model uninstall
+.PHONY: help api bench charts check deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-sim sanitize sim lint model uninstall
 help:
 	@echo "make redlock   build the command and the simulator, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
 	@echo "make install   install both programs, with manual pages and completions, below PREFIX (/usr/local)"
@@ -61,9 +61,11 @@ demo:
 	@swift build --product redlock-demo $(SWIFT_FLAGS)
 	@"$$(swift build --show-bin-path)/redlock-demo"
 
-bench:
+redlock-bench:
 	@$(needs)
 	swift build -c release --static-swift-stdlib --product redlock-bench $(trait_flags)
+
+bench: redlock-bench
 	@$(built)-bench $(BENCH_FLAGS)
 
 check: lint
