@@ -39,15 +39,16 @@ import Testing
     @Test("An emptied queue keeps its buffer, unless that is large", arguments: [0, 1])
     func buffers(above: Int) {
         var deque = Deque<Int>()
-        var waiters = WaiterQueue()
+        var contention = Contention(key: ResourceKey(bytes: []))
         let indices = 0..<Limits.keptElements + above
         for index in indices {
             deque.append(index)
-            waiters.append(index)
+            contention.queue.append(index)
+            contention.overdue.insert(index)
         }
-        for _ in indices { waiters.remove(deque.removeFirst()) }
+        for _ in indices { contention.dequeue(deque.removeFirst()) }
         #expect(Heap(of: deque).largestBuffer == (above == 0 ? Limits.keptElements : 0))
-        #expect(Heap(of: waiters).largestBuffer <= Limits.keptElements)
+        #expect(Heap(of: contention).largestBuffer <= Limits.keptElements)
     }
 
 }
@@ -56,7 +57,7 @@ import Testing
 private struct Heap {
     /// The entries of all dictionaries.
     private(set) var entries = 0
-    /// The largest capacity of an array or a dictionary, in elements.
+    /// The largest capacity of a collection, in elements.
     private(set) var largestBuffer = 0
     private(set) var contentions = 0
 
@@ -74,3 +75,4 @@ private struct Heap {
 private protocol Buffer { var capacity: Int { get } }
 extension Array: Buffer {}
 extension Dictionary: Buffer {}
+extension Set: Buffer {}

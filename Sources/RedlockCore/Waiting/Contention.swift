@@ -29,5 +29,7 @@ struct Contention: Sendable {
     mutating func dequeue(_ index: Int) {
         queue.remove(index)
         overdue.remove(index)
+        // A burst of requests leaves no large buffer behind.
+        if queue.isEmpty { overdue = [] }
     }
 }
