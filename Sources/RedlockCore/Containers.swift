@@ -22,9 +22,9 @@ package struct Deque<Element> {
     package init() {}
 
     subscript(_ index: Int) -> Element {
-        @inline(__always) _read {
+        @inline(__always) get {
             precondition(index < count, "a queue of \(count) has no element \(index)")
-            yield ring[position(index)]!
+            return ring[position(index)]!
         }
         @inline(__always) _modify {
             precondition(index < count, "a queue of \(count) has no element \(index)")

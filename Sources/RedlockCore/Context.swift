@@ -9,9 +9,7 @@ struct Context: ~Copyable {
     /// Only for explanations.
     var pauses = Pauses()
 
-    var parameters: Parameters {
-        @inline(__always) _read { yield policy.parameters }
-    }
+    var parameters: Parameters { policy.parameters }
 
     /// A uniformly random number.
     mutating func random() -> UInt64 { generator.next() }

@@ -24,9 +24,7 @@ struct PendingCommand: Sendable {
     var deadline: Instant
 
     var purpose: Purpose { content.purpose }
-    var command: Command {
-        @inline(__always) _read { yield content.command }
-    }
+    var command: Command { content.command }
 
     /// A command that is sent now, and times out after the node timeout.
     init(

@@ -12,7 +12,7 @@ struct Subscriptions: Sendable {
     }
 
     subscript(node: Int) -> Listener {
-        @inline(__always) _read { yield listeners[node] }
+        @inline(__always) get { listeners[node] }
         @inline(__always) _modify { yield &listeners[node] }
     }
 

@@ -31,7 +31,8 @@ struct LockTable: Sendable {
     var used: [Int] { entries.indices.filter { entries[$0].isUsed } }
 
     subscript(index: Int) -> LockSession {
-        @inline(__always) _read { yield sessions[index] }
+        // Not `_read`: with that, debug builds of Swift 6.3 read the session from the accessor's frame after freeing it.
+        @inline(__always) get { sessions[index] }
         @inline(__always) _modify {
             markChanged(index)
             yield &sessions[index]
