@@ -118,7 +118,7 @@ struct EventLog: Sendable {
         Console.complain(object.text)
     }
 
-    /// Prints an event that the user need not know.
+    /// Prints an event only with `--verbose` or `--json`.
     private func note(_ text: String, event: String, _ members: (inout JSONObject) -> Void) {
         switch format {
         case .quiet: break

@@ -1,6 +1,6 @@
 internal import RedlockJSON
 
-/// One JSON object on one line. Its members are written in the order in which they are added. One that is nil is left out.
+/// One JSON object on one line. Its members are written in the order in which they are added. Nil values are omitted.
 package struct JSONObject {
     private var members: [JSON.Member] = []
 
