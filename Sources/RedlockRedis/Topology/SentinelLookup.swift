@@ -37,7 +37,7 @@ final class SentinelLookup: Lookup {
             query.start(onMessage: receive) { _ in }
         }
         let questions = ["GET-MASTER-ADDR-BY-NAME", "CKQUORUM", "MASTER"].map { ["SENTINEL", $0, name].words }
-        for (index, sentinel) in address.members.enumerated() where self.finish != nil {
+        for (index, sentinel) in address.members.enumerated() {
             known.sentinel(at: index).ask(questions, at: address.sentinel(sentinel), by: known.connectors) { [self] in
                 record($0, of: sentinel)
             }
