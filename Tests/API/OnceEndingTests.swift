@@ -1,4 +1,6 @@
 import Redlock
+import RedlockPlatform
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
@@ -26,12 +28,53 @@ struct OnceEndingTests {
         }
     }
 
+    @Test("That the lock was lost, although the success is stored")
+    func lostBeforeSuccess() async throws {
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.once("job", run: run) { _ in nodes.takeAway("job") }
+        }
+        #expect(error?.code == .lost)
+        #expect(try await redlock.once("job", run: run) { _ in true } == nil)
+    }
+
+    @Test("By an event, whether a failed attempt was the last", arguments: [1, 2])
+    func lastAttempt(attempts: Int) async throws {
+        let codes = Locked<[RedlockError.Code?]>([])
+        var configuration = Redlock.Configuration()
+        configuration.observe { event in
+            if event.kind == .runFailed { codes.withLock { $0.append(event.code) } }
+        }
+        let observed = try Redlock(nodes: nodes, configuration: configuration)
+        await #expect(throws: Broken.self) {
+            try await observed.once("job", run: run, policy: JobPolicy(attempts: attempts)) { _ in throw Broken() }
+        }
+        try await eventually("the event comes") { codes.withLock { !$0.isEmpty } }
+        #expect(codes.withLock { $0 } == [attempts == 1 ? .attemptsExhausted : nil])
+    }
+
     @Test("That a job takes neither a shared lock nor a name of more than 512 bytes", arguments: [false, true])
     func invalid(isShared: Bool) async {
         let name = String(repeating: "a", count: isShared ? 512 : 513)
         let kind: LockKind<Lease> = isShared ? .shared : .exclusive
         let error = await #expect(throws: RedlockError.self) { try await redlock.once(name, kind, run: run) { _ in } }
         #expect(error?.code == .invalidArgument)
+    }
+
+    @Test("That the run is done, if it succeeded during a wait for a lock that then went to somebody else")
+    func doneWhileWaiting() async throws {
+        let rival = try Redlock(nodes: nodes)
+        let late = try Redlock(nodes: nodes)
+        let calls = try await redlock.once("job", run: run) { _ in
+            let lock = Task { try await rival.acquire("job", waitingUpTo: .seconds(5)) }
+            await nodes.wait { $0.queueLength(of: "job") == 1 }
+            await clock.advance(by: .milliseconds(10))
+            let job = Task { try await late.once("job", run: run, waitingUpTo: .seconds(5)) { _ in true } }
+            await nodes.wait { $0.queueLength(of: "job") == 2 }
+            return (lock: lock, job: job)
+        }
+        await clock.advance(by: .seconds(6))
+        #expect(try await calls?.job.value == nil)
+        try await #require(calls).lock.value.release()
     }
 
     @Test("Nothing of a time limit that passes after the end")

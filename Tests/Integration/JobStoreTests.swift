@@ -1,5 +1,6 @@
 import Redlock
 import RedlockAdmin
+import RedlockHost
 import RedlockPlatform
 import RedlockServers
 import RedlockTestSupport
@@ -19,6 +20,48 @@ struct JobStoreTests {
         #expect(error?.code == .notRemembered)
         await redlock.shutdown()
     }
+
+    @Test("A release ends the tries to store a success, and a shutdown does not", arguments: [false, true])
+    func whileStoring(isReleased: Bool) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let redlock = try Redlock.patient(cluster.urls)
+        let held = Locked<Lease?>(nil)
+        let call = Task {
+            try await redlock.once("job", run: ScheduledRun("1"), ttl: .seconds(3_600)) { run in
+                held.withLock { $0 = run.lease }
+                cluster.onAll("CONFIG", "SET", "maxmemory", "1")
+                return true
+            }
+        }
+        try await eventually("the success is refused") { cluster.nodes[0].text("INFO", "errorstats").contains("OOM") }
+        let lease = try #require(held.withLock { $0 })
+        if isReleased {
+            await lease.release()
+            #expect(await #expect(throws: RedlockError.self) { try await call.value }?.code == .notRemembered)
+        } else {
+            async let shutdown: Void = redlock.shutdown()
+            await lease.waitForLoss()
+            cluster.onAll("CONFIG", "SET", "maxmemory", "0")
+            #expect(try await call.value == true)
+            await shutdown
+        }
+    }
+
+    @Test("A caller that is cancelled while it cannot read the record gives up the lock")
+    func cancelledWhileReading() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let redlock = try Redlock.patient(cluster.urls)
+        cluster.onAll("SET", "job:redlock-job", "foreign")
+        let monitor = try Conversation(["redis-cli", "-p", "\(cluster.nodes[0].port)", "monitor"])
+        defer { monitor.process.signal(15) }
+        await monitor.skip(to: "OK")
+        let call = Task { try await redlock.once("job", run: ScheduledRun("a")) { _ in } }
+        while await monitor.readLine()?.contains("job:redlock-job") == false {}
+        call.cancel()
+        await #expect(throws: CancellationError.self) { try await call.value }
+        #expect(cluster.nodes[0].command("EXISTS", "job") == .integer(0))
+    }
+
     @Test("on three nodes", arguments: Store.links)
     func onNodes(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
