@@ -50,6 +50,13 @@ import Testing
         }
     }
 
+    @Test("A member has the host name that it announces")
+    func hostName() throws {
+        let member = Reply.list([.text("10.0.0.1"), .integer(2), .text("id"), .list([.text("hostname"), .text("a")])])
+        let map = try SlotMap(.list([.list([.integer(0), .integer(9), member])]), from: sender)
+        #expect(map.owner(of: 0)?.hostName == "a")
+    }
+
     @Test("A missing number of partitions passes only a client that did not try to store its own")
     func missingCount() {
         #expect(PartitionCheck.verdict(.success([.null]), keys: KeySpace()) == .same)
