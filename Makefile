@@ -32,7 +32,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 unexport TESTS ONLY SLOW AGAIN
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help api bench charts check deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-sim sanitize sim lint model uninstall
+.PHONY: help api bench charts check deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-sim sanitize sim lint model mutants uninstall
 help:
 	@echo "make redlock   build the command and the simulator, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
 	@echo "make install   install both programs, with manual pages and completions, below PREFIX (/usr/local)"
@@ -50,7 +50,8 @@ help:
 	@echo "make bench     measure the library beside a bare client, in one run"
 	@echo "make sanitize  the tests with threads and sockets under both sanitizers; TRAITS= adds stores"
 	@echo "make fuzz      fuzz the readers of replies, keys and arguments for two minutes"
-	@echo "make sim       the simulator: all scenarios, all mutants, small runs in full, 10,000 seeds"
+	@echo "make sim       the simulator: all scenarios, small runs in full, 10,000 seeds"
+	@echo "make mutants   check that the simulator notices each deliberate bug"
 	@echo "make charts    draw the charts of the documentation anew, with the simulator"
 	@echo "make model     check the rules, and broken variants of them, in a model for spin (installs spin if it is missing)"
 	@echo "make docs      the pages of the API; fails on a public symbol without documentation"
@@ -152,13 +153,17 @@ lint:
 
 sim: redlock-sim
 	@sim=$(built)-sim; set -e; \
-	"$$sim" scenario run --all; "$$sim" mutants; "$$sim" explore --depth 1; \
-	"$$sim" explore plain-2 --depth 1 --mutant validity-ignores-elapsed >/dev/null && exit 1 || [ $$? = 1 ]; \
+	"$$sim" scenario run --all; "$$sim" explore --depth 1; \
 	"$$sim" determinism --seeds 500; "$$sim" sweep --seeds $(SIM_SEEDS) --regressions Simulation/Regressions; \
 	"$$sim" sweep --profile fencing --seed 72000000 --seeds $(SIM_SEEDS); \
 	for profile in clock amnesia chaos operators rollout modes stores restarts; do \
 		"$$sim" determinism --profile $$profile --seeds 20; \
 		"$$sim" sweep --profile $$profile --seed 1000 --seeds 100; done
+
+# Builds a second simulator, from a copy of the core with deliberate bugs.
+mutants: redlock-sim
+	@$(built)-sim mutants
+	@$(built)-sim explore plain-2 --depth 1 --mutant validity-ignores-elapsed >/dev/null; [ $$? = 1 ]
 
 # Draws the charts of the documentation anew.
 charts: redlock-sim

@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [.ci/run, make test-portable, make api]
+        command: [.ci/run, make mutants, make test-portable, make api]
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:
