@@ -36,9 +36,11 @@ struct EventLog: Sendable {
     func client(of nodes: [String], configuration: Redlock.Configuration) throws -> Redlock {
         // A thread that serves a lock must not wait for the reader of standard error.
         try Console.queue(.errors, droppedLine: { droppedLine($0) })
-        var configuration = configuration
-        configuration.observe { log($0) }
-        return try Redlock(nodes: nodes, configuration: configuration)
+        let redlock = try Redlock(nodes: nodes, configuration: configuration)
+        started(redlock)
+        // The client keeps its first events for the observer, so they follow the first line.
+        redlock.observe { log($0) }
+        return redlock
     }
 
     /// Prints an event. The calling thread serves the lock, so the function must not block.
@@ -132,7 +134,7 @@ struct EventLog: Sendable {
 
 extension EventLog {
     /// Prints the first line: the settings as the program understood them.
-    func started(_ redlock: Redlock) {
+    private func started(_ redlock: Redlock) {
         let nodes = redlock.nodes.count == 1 ? "1 node" : "\(redlock.nodes.count) nodes"
         note("\(nodes), quorum \(redlock.quorum): \(redlock.nodes.joined(separator: ", "))", event: "started") {
             $0.add("nodes", values: redlock.nodes)

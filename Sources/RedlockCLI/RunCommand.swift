@@ -31,7 +31,6 @@ enum RunCommand {
             log.failure("\(error)", code: RedlockError.Code.system.rawValue)
             return ExitCode.system
         }
-        log.started(redlock)
 
         let parent = HeldLocks.inherited.holder(of: options.keys, on: redlock.databases)
         let jobs = Jobs(options.job, log: log)
