@@ -32,8 +32,10 @@ extension Redlock {
                 event.remaining = .milliseconds(milliseconds)
                 driver.observe(event)
                 await Pause(until: driver.clock.now() + .milliseconds(milliseconds)).wait(on: driver)
-            } catch let error as RedlockError where error.code == .heldByAnother {
+            } catch let error as RedlockError {
+                // Another process may have done the run while this one waited.
                 guard await hasSucceeded(request) else { throw error }
+                break
             }
         }
         return .declined(.done)
