@@ -37,7 +37,7 @@ struct RunOptions: Sendable {
                 "wait", short: "w", value: .text("TIME"), help: "wait for a holder, or `forever` (ttl + 5s, min 35s)"
             ).also(
                 "timeout"),
-            Option("nonblock", short: "n", help: "do not wait for a holder").also("nb"),
+            Option("nonblock", short: "n", help: "do not wait for a holder, only for a quarantine").also("nb"),
             Option(
                 "conflict-exit-code", short: "E", value: .text("CODE"),
                 help: "exit code if the lock is held, 0 to 255 (75)"),
