@@ -107,7 +107,7 @@ let simulation: [Target] = [
 ]
 
 let tests: [Target] = [
-    .target(name: "RedlockTestSupport", dependencies: ["RedlockPlatform"], path: "Tests/Support"),
+    .target(name: "RedlockTestSupport", dependencies: ["RedlockIO", "RedlockPlatform"], path: "Tests/Support"),
     .executableTarget(
         name: "RedlockLockWorker", dependencies: ["Redlock", "RedlockServers"], path: "Tests/LockWorker"),
     .executableTarget(

@@ -18,7 +18,7 @@ struct OnceEndingTests {
         redlock = try Redlock(nodes: nodes)
     }
 
-    @Test("The error of the body, whatever has become of the lock and the record", arguments: [false, true])
+    @Test("The body's error is thrown, even if the lock or the record is lost", arguments: [false, true])
     func failure(losesKey: Bool) async {
         await #expect(throws: Broken.self) {
             try await redlock.once("job", run: run) { _ in
@@ -28,7 +28,7 @@ struct OnceEndingTests {
         }
     }
 
-    @Test("That the lock was lost, although the success is stored")
+    @Test("A lost lock is reported, although the success is stored")
     func lostBeforeSuccess() async throws {
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.once("job", run: run) { _ in nodes.takeAway("job") }
@@ -37,7 +37,7 @@ struct OnceEndingTests {
         #expect(try await redlock.once("job", run: run) { _ in true } == nil)
     }
 
-    @Test("By an event, whether a failed attempt was the last", arguments: [1, 2])
+    @Test("The event of a failed attempt says whether it was the last", arguments: [1, 2])
     func lastAttempt(attempts: Int) async throws {
         let codes = Locked<[RedlockError.Code?]>([])
         var configuration = Redlock.Configuration()
@@ -52,7 +52,7 @@ struct OnceEndingTests {
         #expect(codes.withLock { $0 } == [attempts == 1 ? .attemptsExhausted : nil])
     }
 
-    @Test("That a job takes neither a shared lock nor a name of more than 512 bytes", arguments: [false, true])
+    @Test("A shared lock and a name of more than 512 bytes are refused", arguments: [false, true])
     func invalid(isShared: Bool) async {
         let name = String(repeating: "a", count: isShared ? 512 : 513)
         let kind: LockKind<Lease> = isShared ? .shared : .exclusive
@@ -60,7 +60,7 @@ struct OnceEndingTests {
         #expect(error?.code == .invalidArgument)
     }
 
-    @Test("That the run is done, if it succeeded during a wait for a lock that then went to somebody else")
+    @Test("A run that succeeded during the wait is done, even if the lock went to somebody else")
     func doneWhileWaiting() async throws {
         let rival = try Redlock(nodes: nodes)
         let late = try Redlock(nodes: nodes)
@@ -77,7 +77,7 @@ struct OnceEndingTests {
         try await #require(calls).lock.value.release()
     }
 
-    @Test("Nothing of a time limit that passes after the end")
+    @Test("A time limit that passes after the end has no effect")
     func timeLimitAfterEnd() async throws {
         let lease = try await redlock.once("job", run: run, policy: JobPolicy(timeLimit: .seconds(5))) { $0.lease }
         await clock.advance(by: .seconds(6))

@@ -21,7 +21,7 @@ struct JobStoreTests {
         await redlock.shutdown()
     }
 
-    @Test("A release ends the tries to store a success, and a shutdown does not", arguments: [false, true])
+    @Test("Storing a success is retried during a shutdown, but not after a release", arguments: [false, true])
     func whileStoring(isReleased: Bool) async throws {
         let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.patient(cluster.urls)

@@ -55,7 +55,7 @@ extension LookupTests {
     }
 
     @Test(
-        "Another member stands in for that of the URL, but does not take its place",
+        "If the member in the URL fails, another one is asked, but not preferred afterwards",
         arguments: [HostileServer.Behaviour.sends(""), .closesAtOnce])
     func standIn(behaviour: HostileServer.Behaviour) async throws {
         let named = try HostileServer(behaviour)

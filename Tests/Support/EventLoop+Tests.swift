@@ -1,8 +1,8 @@
-import RedlockIO
+package import RedlockIO
 
 extension EventLoop {
     /// Runs a test beside a loop of its own.
-    static func withLoop(_ body: (EventLoop) async throws -> Void) async throws {
+    package static func withLoop(_ body: (EventLoop) async throws -> Void) async throws {
         let loop = try EventLoop()
         try loop.start(onTimer: {}, onIteration: {})
         defer { loop.perform { loop.stop() } }
@@ -10,7 +10,7 @@ extension EventLoop {
     }
 
     /// Runs a closure on the loop. The caller waits meanwhile, so the closure may use the caller's objects.
-    func evaluate<Value: Sendable>(_ body: @escaping () throws -> Value) async throws -> Value {
+    package func evaluate<Value: Sendable>(_ body: @escaping () throws -> Value) async throws -> Value {
         nonisolated(unsafe) let body = body
         return try await withCheckedThrowingContinuation { continuation in
             perform { continuation.resume(with: Result { try unsafe body() }) }

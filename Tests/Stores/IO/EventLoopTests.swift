@@ -7,13 +7,6 @@ import Testing
 
 @Suite("The event loop")
 struct EventLoopTests {
-    /// Runs a closure on the loop, and waits for it.
-    private func onLoop<Value: Sendable>(_ loop: EventLoop, _ body: @escaping @Sendable () -> Value) async -> Value {
-        await withCheckedContinuation { continuation in
-            loop.perform { continuation.resume(returning: body()) }
-        }
-    }
-
     @Test("No wake-up of many threads is lost")
     func wakeUps() async throws {
         let loop = try EventLoop()
@@ -28,7 +21,7 @@ struct EventLoopTests {
             }
         }
         try await eventually("the last iteration") { taken.withLock { $0 } == 20_000 }
-        await onLoop(loop) { loop.stop() }
+        try await loop.evaluate { loop.stop() }
     }
 
     @Test("A request after the end does not keep the loop alive")
@@ -38,7 +31,7 @@ struct EventLoopTests {
             let loop = try EventLoop()
             gone = loop
             try loop.start(onTimer: {}, onIteration: {})
-            await onLoop(loop) { loop.stop() }
+            try await loop.evaluate { loop.stop() }
             loop.perform { loop.wakeNow() }
         }
         // The loop's thread releases the loop when it ends.
@@ -59,6 +52,6 @@ struct EventLoopTests {
                 loop.wake(at: BootClock.nanoseconds + 1_000_000)
             }
         }
-        await onLoop(loop) { loop.stop() }
+        try await loop.evaluate { loop.stop() }
     }
 }
