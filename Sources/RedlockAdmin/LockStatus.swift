@@ -90,8 +90,6 @@ public struct LockStatus: Hashable, Sendable {
         public let remaining: Duration?
         /// The highest fencing token that the node accepted; nil for none.
         public let fencingToken: Int64?
-        /// How many processes wait there for the release; nil if the node does not say it.
-        package let waiting: Int?
         /// The revision of etcd at which the key was last changed, as `etcdctl` prints it (`mod_revision`); nil for other stores.
         package let revision: Int64?
         /// Why the node did not say whose key it has; nil if it did.
@@ -132,8 +130,6 @@ public struct LockStatus: Hashable, Sendable {
 
     /// The highest fencing token that a node accepted; nil for none.
     public var fencingToken: Int64? { nodes.compactMap(\.fencingToken).max() }
-    /// How many processes wait for the release, as far as the nodes know; a process may be counted for a second after its wait.
-    package var waiting: Int { nodes.compactMap(\.waiting).max() ?? 0 }
     /// How many nodes said whose key they have.
     package var answers: Int { nodes.count { $0.failure == nil } }
 }
@@ -181,10 +177,10 @@ extension LockStatus {
                     node: names[index],
                     owners: (key.value?.holders ?? []).map { Owner($0) },
                     remaining: key.value == nil ? nil : Self.duration(key.remaining), fencingToken: key.fencingCounter,
-                    waiting: key.subscribers, revision: key.revision, failure: nil)
+                    revision: key.revision, failure: nil)
             case .failure(let error):
                 Node(
-                    node: names[index], owners: [], remaining: nil, fencingToken: nil, waiting: nil, revision: nil,
+                    node: names[index], owners: [], remaining: nil, fencingToken: nil, revision: nil,
                     failure: vote(error, index))
             }
         }

@@ -1,6 +1,7 @@
 import Redlock
 import RedlockAdmin
 import RedlockCommandSupport
+import RedlockCore
 import RedlockPlatform
 
 // The status of locks as text and as JSON.
@@ -16,7 +17,7 @@ extension [LockStatus] {
                 status.state.rawValue,
                 status.remaining.map(LockStatus.seconds) ?? "-",
                 "\(status.keys)/\(status.nodes.count)", status.fencingToken.map(String.init) ?? "-",
-                String(status.waiting),
+                status.queueLength,
             ] + status.shownOwners.cells
         }
         return Columns.table(header: header, rows: rows)
@@ -27,22 +28,25 @@ extension LockStatus {
     /// The holders, or the owner of the keys if nobody holds the lock.
     var shownOwners: [Owner] { holders.isEmpty ? owner.map { [$0] } ?? [] : holders }
 
+    /// The nodes report only the beginning of a long queue. SQL servers and etcd keep none.
+    fileprivate var queueLength: String {
+        waiters.isEmpty ? "-" : "\(waiters.count)" + (waiters.count == Limits.reportedWaiters ? "+" : "")
+    }
+
     fileprivate var page: String {
         // Only etcd has revisions.
         let hasRevisions = nodes.contains { $0.revision != nil }
         let rows = nodes.map { node -> [String] in
             if let failure = node.failure {
-                return [node.node, "-", "-", "-", "-"] + (hasRevisions ? ["-"] : []) + [
-                    failure.text
-                ]
+                return [node.node, "-", "-", "-"] + (hasRevisions ? ["-"] : []) + [failure.text]
             }
             return [
                 node.node, node.owner == nil ? "-" : node.remaining.map(Self.seconds) ?? "no expiry",
-                node.fencingToken.map(String.init) ?? "-", node.waiting.map(String.init) ?? "-",
+                node.fencingToken.map(String.init) ?? "-",
             ] + (hasRevisions ? [node.revision.map(String.init) ?? "-"] : []) + node.owners.cells
         }
         let style: Console.Style = state == .held || state == .free ? .good : state == .unclear ? .bad : .warning
-        let header = ["node", "left", "fencing", "waiting"] + (hasRevisions ? ["revision"] : []) + ["owner", "holder"]
+        let header = ["node", "left", "fencing"] + (hasRevisions ? ["revision"] : []) + ["owner", "holder"]
         let queue = waiters.enumerated().map { [String($0 + 1), $1.description] }
         return Columns.table(header: header, rows: rows) + "\n\n"
             + (queue.isEmpty ? "" : Columns.table(header: ["position", "waiter"], rows: queue) + "\n\n")
@@ -68,7 +72,6 @@ extension LockStatus {
         if !waiters.isEmpty { object.add("waiters", values: waiters.map(\.json)) }
         object.add("remaining_us", value: remaining?.microseconds)
         object.add("fencing_token", value: fencingToken)
-        object.add("waiting", value: waiting)
         if hasWaitingWriter { object.add("writer_waits", value: true) }
         object.add("keys", value: keys)
         object.add("answers", value: answers)
@@ -80,7 +83,6 @@ extension LockStatus {
                 node.owner?.add(to: &object)
                 object.add("remaining_us", value: node.remaining?.microseconds)
                 object.add("fencing_token", value: node.fencingToken)
-                object.add("waiting", value: node.waiting)
                 object.add("revision", value: node.revision)
                 if let failure = node.failure {
                     object.add("failure", value: failure.kind.rawValue)

@@ -229,6 +229,6 @@ extension LockStatus {
     fileprivate var fingerprint: String {
         let owners = shownOwners.map(\.id).sorted()
         return
-            "\(resource) \(state.rawValue) \(kind.rawValue) \(owners) \(keys) \(answers) \(waiting) \(hasWaitingWriter) \(waiters)"
+            "\(resource) \(state.rawValue) \(kind.rawValue) \(owners) \(keys) \(answers) \(hasWaitingWriter) \(waiters)"
     }
 }

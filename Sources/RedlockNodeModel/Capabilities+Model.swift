@@ -9,15 +9,8 @@ extension Capabilities {
     }
 
     /// What a node of the store says where ``StoredKeys`` gives this answer.
-    package func reported(_ answer: Answer, to command: Command) -> Answer {
-        switch answer {
-        case .refused(let obstacle, let remaining?, let owner, _) where self == .etcd:
-            return .refused(obstacle, remaining: .seconds(remaining.count / 1_000_000_000 + 1), owner: owner)
-        case .key(var report) where !hasChannels:
-            report.subscribers = nil
-            return .key(report)
-        default:
-            return answer
-        }
+    package func reported(_ answer: Answer) -> Answer {
+        guard self == .etcd, case .refused(let obstacle, let remaining?, let owner, _) = answer else { return answer }
+        return .refused(obstacle, remaining: .seconds(remaining.count / 1_000_000_000 + 1), owner: owner)
     }
 }

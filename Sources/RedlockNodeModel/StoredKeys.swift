@@ -270,10 +270,9 @@ extension StoredKeys {
     ///
     /// - Parameters:
     ///   - resource: The index of the command's key; ignored for a command without one.
-    ///   - subscribers: How many connections are subscribed to the key's channel, for a question.
     ///   - reading: The node's wall clock, in nanoseconds since 1970.
     package mutating func execute(
-        _ command: Command, on resource: Int, origin: Origin = Origin(), subscribers: Int = 0, at reading: Int64
+        _ command: Command, on resource: Int, origin: Origin = Origin(), at reading: Int64
     ) -> (answer: Answer, effect: Effect) {
         if let error = refusal(of: command) { return (.error(error), .nothing) }
         if command.operation == .ask(.clock) { return (.clock(microseconds: reading / 1_000), .nothing) }
@@ -303,7 +302,7 @@ extension StoredKeys {
         case .requestHandOver:
             published.append((resource, .stepDown(command.ownerID)))
             return (.granted, .nothing)
-        case .ask(.key): return (.key(report(resource, at: Self.wall(reading), subscribers: subscribers)), .nothing)
+        case .ask(.key): return (.key(report(resource, at: Self.wall(reading))), .nothing)
         case .ask, .write, .replaceRecord: preconditionFailure("the keys do not know their server")
         }
     }
@@ -326,7 +325,7 @@ extension StoredKeys {
     }
 
     /// The value is without labels, because this model stores none.
-    private func report(_ resource: Int, at wall: Int64, subscribers: Int) -> KeyReport {
+    private func report(_ resource: Int, at wall: Int64) -> KeyReport {
         var report = KeyReport()
         if let entry = keys[resource] {
             let live = sharedHolders[resource].filter { $0.expiresAt >= wall }
@@ -338,7 +337,6 @@ extension StoredKeys {
         report.waiters = queues[resource].entries.prefix(Limits.reportedWaiters).filter { $0.counts(at: wall) }.map(
             \.waiter)
         report.fencingCounter = counters[resource] > 0 ? counters[resource] : nil
-        report.subscribers = subscribers
         return report
     }
 

@@ -69,7 +69,7 @@ extension Answer {
         return .clock(microseconds: Int64(seconds) * 1_000_000 + microseconds)
     }
 
-    /// - Parameter replies: To `GET`, `PTTL`, `GET` of the fencing counter, `PUBSUB NUMSUB`, and ``Script/report``. The last three may fail.
+    /// - Parameter replies: To `GET`, `PTTL`, `GET` of the fencing counter, and ``Script/report``. The last two may fail.
     private static func key(of replies: [Reply]) -> Answer {
         let value: String?
         switch replies[0] {
@@ -80,7 +80,7 @@ extension Answer {
         }
         guard case .integer(let time) = replies[1], time >= -2 else { return .failed(NodeError(replies[1])) }
         var report = KeyReport()
-        let side = sideKeys(in: replies[4])
+        let side = sideKeys(in: replies[3])
         if let value, time != -2 {
             report = KeyReport(
                 stored: value.utf8, sharedHolders: side.sharedHolders,
@@ -89,9 +89,6 @@ extension Answer {
         }
         report.waiters = side.waiters
         if case .text(let text) = replies[2] { report.fencingCounter = Int64(text) }
-        if case .list(let pair) = replies[3], pair.count == 2, case .integer(let count) = pair[1] {
-            report.subscribers = Int(count)
-        }
         return .key(report)
     }
 
@@ -121,7 +118,7 @@ extension Question {
         switch self {
         case .clock: 1
         case .identity: NodeFactsReader.probeReplies
-        case .key: 5
+        case .key: 4
         case .value: 2
         }
     }

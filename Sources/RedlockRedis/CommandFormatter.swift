@@ -131,7 +131,6 @@ package struct CommandFormatter {
     package static func questions(about key: [UInt8]) -> [[[UInt8]]] {
         [
             ["GET"].words + [key], ["PTTL"].words + [key], ["GET"].words + [Command.counterKey(of: key)],
-            ["PUBSUB", "NUMSUB"].words + [Channel.name(of: key)],
             ["EVAL", Script.report.source, "3"].words + [key] + Command.SideKey.allCases.map { $0.beside(key) },
         ]
     }

@@ -45,7 +45,7 @@ extension SQLScript {
                 $0[0].changed > 0 ? .granted : .refused()
             }
         case .ask(.identity): self = .facts
-        case .ask(.key): self.init(reading: command.key, notifies: store.hasChannels)
+        case .ask(.key): self.init(reading: command.key)
         }
     }
 
@@ -146,13 +146,10 @@ extension SQLScript {
         }
     }
 
-    private init(reading key: [UInt8], notifies: Bool) {
-        self.init(
-            key, statements: [.holder(key: key), .counter(key: key)] + (notifies ? [.subscribers(key: key)] : [])
-        ) { results in
+    private init(reading key: [UInt8]) {
+        self.init(key, statements: [.holder(key: key), .counter(key: key)]) { results in
             var report = Self.report(results[0])
             report.fencingCounter = results[1][0]
-            report.subscribers = notifies ? Int(results[2][0] ?? 0) : nil
             return .key(report)
         }
     }

@@ -29,8 +29,6 @@ enum SQLStatement: Hashable, Sendable {
     case holder(key: [UInt8])
     /// Reads the fencing counter of a key. No row if it has none.
     case counter(key: [UInt8])
-    /// Reads how many clients are subscribed to a key.
-    case subscribers(key: [UInt8])
     /// Reads the server's clock, in microseconds since 1970.
     case clock
     /// Reads the columns of a ``Handshake``.

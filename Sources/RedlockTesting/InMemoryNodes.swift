@@ -251,7 +251,7 @@ extension InMemoryNode {
 
     /// The number of links that are subscribed to the channel of a key.
     package func subscribers(to key: Resource) -> Int {
-        read { $0.subscriberCount(of: key.bytes) }
+        read { $0.subscribers[Channel.name(of: key.bytes)]?.count { $0.links != nil } ?? 0 }
     }
 
     /// The number of requests in the wait queue of a key. Entries that have ended do not count, although the node may still store them.
@@ -432,9 +432,7 @@ extension InMemoryNodes.Node {
         }
         guard command.mode == .several else {
             let resource = resource(of: key)
-            let listening = command.verb == nil ? subscriberCount(of: command.key) : 0
-            let answer = stored.execute(command, on: resource, origin: origin, subscribers: listening, at: reading)
-                .answer
+            let answer = stored.execute(command, on: resource, origin: origin, at: reading).answer
             if !subscribers.isEmpty { for (_, message) in stored.published { publish(message, command.key) } }
             removeIfUnused(resource, key: key)
             return answer
@@ -447,10 +445,6 @@ extension InMemoryNodes.Node {
             removeIfUnused(resource, key: ResourceKey(bytes: name))
         }
         return answer
-    }
-
-    fileprivate func subscriberCount(of key: [UInt8]) -> Int {
-        subscribers[Channel.name(of: key)]?.count { $0.links != nil } ?? 0
     }
 
     /// The client that set a key, by the number of its label; zero if there is no key.

@@ -66,11 +66,11 @@ struct DiagnosisTests {
         expected.resources = [[UInt8]("r".utf8)]
         func finding(_ keys: [(value: String, milliseconds: Int64)?]) -> Finding? {
             let diagnosis = Self.diagnose(3, expected) { index, answers in
-                guard let key = keys[index] else { return answers.lock = [.null, .integer(-2), .null, .null, .null] }
+                guard let key = keys[index] else { return answers.lock = [.null, .integer(-2), .null, .null] }
                 // The rows follow the value.
                 let parts = key.value.split(separator: "\n", maxSplits: 1).map { Reply.text(String($0)) }
                 answers.lock = [
-                    parts[0], .integer(key.milliseconds), .null, .null, .list([.integer(0), parts.last!, .text("")]),
+                    parts[0], .integer(key.milliseconds), .null, .list([.integer(0), parts.last!, .text("")]),
                 ]
             }
             return diagnosis.findings.first { [.lockHeld, .lockSplit, .lockNeverEnds].contains($0.code) }

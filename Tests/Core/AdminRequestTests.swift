@@ -67,7 +67,7 @@ import Testing
             for node in [0, 2] { script.serve(node) }
             // The other node is being dialled again.
             script.advance(by: .milliseconds(100))
-            #expect(try reports(script, next) == [KeyReport(subscribers: 0), nil, KeyReport(subscribers: 0)])
+            #expect(try reports(script, next) == [KeyReport(), nil, KeyReport()])
         }
     }
 
@@ -79,7 +79,7 @@ import Testing
             let adminRequest = script.adminRequest(.read([key]))
             script.serve(0)
             let found = try reports(script, adminRequest)
-            #expect(found == [KeyReport(subscribers: 0)])
+            #expect(found == [KeyReport()])
         }
     }
 
@@ -91,7 +91,7 @@ import Testing
             script.serve(0)
             script.advance(by: .seconds(1))
             let found = try reports(script, adminRequest)
-            #expect(found == [KeyReport(subscribers: 0), nil, nil])
+            #expect(found == [KeyReport(), nil, nil])
         }
     }
 

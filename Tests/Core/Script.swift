@@ -490,7 +490,7 @@ extension Script {
             return .key(
                 KeyReport(
                     value: held.map { .lock($0.ownerID, label: "") }, remaining: (held?.expiry ?? now) - now,
-                    fencingCounter: nodes[node].numbers[command.key], subscribers: 0))
+                    fencingCounter: nodes[node].numbers[command.key]))
         }
     }
 

@@ -15,7 +15,7 @@ struct AccessTests {
 
     private static let permissions = rules.filter { $0.hasPrefix("+") }
     /// The permissions behind the announcements that wake waiters. Without them, waiters depend on the fallback delay.
-    private static let notifications = ["+publish", "+subscribe", "+unsubscribe", "+pubsub|numsub"]
+    private static let notifications = ["+publish", "+subscribe", "+unsubscribe"]
 
     private func cluster(_ rules: [String]) async throws -> (cluster: LocalCluster, urls: [String]) {
         let cluster = try await startDeclaredCluster(nodes: 1)

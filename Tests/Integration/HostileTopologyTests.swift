@@ -57,7 +57,7 @@ struct HostileTopologyTests {
             let words = line.dropLast().split(separator: "\" \"")
             if !line.contains(" lua] ") {
                 declared = words[0].contains("EVAL") ? Array(words[3..<3 + (Int(words[2]) ?? 0)]) : []
-            } else if !["time", "publish", "pubsub"].contains(where: words[0].lowercased().hasSuffix) {
+            } else if !["time", "publish"].contains(where: words[0].lowercased().hasSuffix) {
                 #expect(declared.contains(words[1]), "\(line)")
                 touched += 1
             }

@@ -1,6 +1,7 @@
 import RedlockHost
 import RedlockPlatform
 import RedlockServers
+import RedlockTestSupport
 import Testing
 
 @Suite("The owner of a job, at the command line")
@@ -80,6 +81,24 @@ struct JobCommandTests {
         #expect(TestNodes(cluster)[0].lifetime(of: "deploy") > .seconds(1_800))
         cluster.onAll("SET", "deploy", "another client", "EX", "3600")
         try await cluster.expect("$R release --node-timeout 10s \(ticket)", exits: 76)
+    }
+
+    @Test("status counts a waiter until it holds the lock")
+    func waiterCount() async throws {
+        func waiting() async throws -> Substring? {
+            let lines = try await cluster.expect("$R status $LOOK r other", exits: 1)
+            let column = try #require(lines[0].firstRange(of: "waiting")).lowerBound
+            return lines[1][column...].prefix { $0 != " " }
+        }
+        let holder = try cluster.start("exec $RUN r -- sh -c 'echo begins; read x'")
+        await holder.skip(to: "begins")
+        let waiter = try cluster.start("exec $RUN --wait 1h r -- sh -c 'echo begins; read x'")
+        try await eventually("the waiter is counted") { try await waiting() == "1" }
+        holder.write("end")
+        await waiter.skip(to: "begins")
+        #expect(try await waiting() == "-")
+        waiter.write("end")
+        for job in [holder, waiter] { await job.expect(exit: 0) }
     }
 
     @Test("A waiter for two names does not keep the free one from --nonblock for ever")

@@ -9,7 +9,7 @@ import Testing
 /// `redlock.status(of:)` and `redlock status`.
 @Suite("Who holds a lock")
 struct StatusTests {
-    @Test("a held lock has a holder, a time, a fencing token and waiters on every node", arguments: Store.links)
+    @Test("a held lock has a holder, a time and a fencing token on every node", arguments: Store.links)
     func held(on store: Store) async throws {
         let nodes = try await startNodes(5, on: store)
         let (holder, connections) = try nodes.observed {
@@ -22,7 +22,6 @@ struct StatusTests {
         try await nodes.waitUntilAllHave("r")
         let waiting = Task { try await waiter.acquire("r", ttl: .seconds(30), waitingUpTo: .seconds(600)) }
         await events.wait(for: .retry)
-        try await eventually("the waiter is subscribed") { nodes.allSatisfy { $0.subscribers(to: "r") != 0 } }
 
         let status = try await waiter.status(of: "r")
         #expect(status.state == .held)
@@ -31,7 +30,6 @@ struct StatusTests {
         #expect(status.keys == 5)
         #expect(status.answers == 5)
         #expect(status.fencingToken == lease.fencingTokenIfAny)
-        #expect(status.waiting == (nodes[0].subscribers(to: "r") ?? 0))
         let remaining = try #require(status.remaining)
         #expect(remaining > .seconds(5) && remaining <= .seconds(31))
         #expect(status.nodes.map(\.node) == nodes.map(\.name))
@@ -125,7 +123,7 @@ struct StatusTests {
         let redlock = try Redlock.patient(["redis://looker:p@127.0.0.1:\(node.port)"])
         let status = try await redlock.status(of: "lock:r")
         #expect(status.state == .held)
-        #expect(status.waiting == 0)
+        #expect(status.waiters.isEmpty)
         await redlock.shutdown()
         guard case .string(let commands) = node.command("INFO", "commandstats") else {
             Issue.record("the server does not answer INFO")

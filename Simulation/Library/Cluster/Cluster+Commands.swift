@@ -25,7 +25,7 @@ extension Cluster {
             received = addOvertime(to: received, on: node)
             (answer, effect) = nodes[node].execute(
                 received, attempt: attempt, connection: network.connections[index].serial, at: timeline.now)
-            answer = store.capabilities.reported(answer, to: command)
+            answer = store.capabilities.reported(answer)
         }
         publish(from: index, network: &network, timeline: &timeline)
         if store == .redis { occupy(node, isWrite: effect.isWrite, at: timeline.now) }

@@ -67,10 +67,6 @@ package struct Permission: Hashable, Sendable {
             loss: "Clients get locks in no order and can starve, and readers and permits fail.", trial: ["ZCARD", key]),
         Permission(
             "+publish", need: .feature, use: "notify a waiter", loss: byTheClock, trial: ["PUBLISH", channel, "0"]),
-        Permission(
-            "+pubsub|numsub", need: .optional, use: "ask whether clients wait",
-            loss: "The status of a lock does not count them.",
-            trial: ["PUBSUB", "NUMSUB", channel]),
         // Subscribing must come last: between the next two commands, the server refuses other commands.
         Permission(
             "+subscribe", need: .feature, use: "subscribe to releases", loss: byTheClock, trial: ["SUBSCRIBE", channel]),

@@ -6,8 +6,6 @@ package struct KeyReport: Hashable, Sendable {
     package var remaining: Nanoseconds
     /// The highest fencing token that the node accepted; nil if there is none, or if it may not be read.
     package var fencingCounter: Int64?
-    /// How many connections wait for a release on this node; nil if the node does not say it.
-    package var subscribers: Int?
     /// The store's revision at which the key was last changed; nil if the store counts none.
     package var revision: Int64?
     /// The number of readers or holders of permits. The value has at most ``Limits/reportedHolders`` of them.
@@ -16,14 +14,11 @@ package struct KeyReport: Hashable, Sendable {
     package var waiters: [WaitQueue.Waiter] = []
 
     package init(
-        value: StoredValue? = nil, remaining: Nanoseconds = .zero, fencingCounter: Int64? = nil,
-        subscribers: Int? = nil,
-        revision: Int64? = nil
+        value: StoredValue? = nil, remaining: Nanoseconds = .zero, fencingCounter: Int64? = nil, revision: Int64? = nil
     ) {
         self.value = value
         self.remaining = remaining
         self.fencingCounter = fencingCounter
-        self.subscribers = subscribers
         self.revision = revision
     }
 

@@ -40,7 +40,7 @@ package enum Question: Hashable, Sendable {
     case clock
     /// The ``NodeFacts`` of the handshake. To ask for them again on an open connection is a probe.
     case identity
-    /// The holders of the key, its expiry, its fencing counter and its subscribers.
+    /// The holders of the key, its expiry, its fencing counter and its waiters.
     case key
     /// The ``VersionedValue`` under the key, and its expiry. Its answer is `key` too.
     case value

@@ -128,7 +128,7 @@ enum MySQLStatements {
                 findPage(after: cursor),
                 deletePage(after: cursor, where: "number = 0 AND expires < UTC_TIMESTAMP(6) - INTERVAL 10 SECOND"),
             ].map { limited($0, dialect: dialect) } + ["SELECT HEX(@last)"]
-        case .subscribers, .subscribe, .unsubscribe:
+        case .subscribe, .unsubscribe:
             preconditionFailure("MariaDB has no channels")
         }
     }

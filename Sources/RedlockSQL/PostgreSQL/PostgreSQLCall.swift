@@ -57,8 +57,6 @@ extension SQLStatement {
             ]
         case .holder(let key): return [.prepared(.holder, [.bytes(key)])]
         case .counter(let key): return [.prepared(.number, [.bytes(key)])]
-        case .subscribers(let key):
-            return [.prepared(.subscribers, [.text(String(PostgreSQLChannel(key).number))])]
         case .clock: return [.prepared(.clock, [])]
         case .facts: return [.prepared(.facts, [])]
         case .clean(let cursor): return [.prepared(.limitCleaning, []), .prepared(.clean, [.text(cursor)])]

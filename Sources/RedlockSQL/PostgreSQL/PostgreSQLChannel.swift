@@ -27,12 +27,6 @@ package struct PostgreSQLChannel {
         """
     }
 
-    /// Counts the subscribers of the channel with the number `$1`, for people.
-    static let subscribers = """
-        SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND mode = 'ShareLock' AND objsubid = 1
-        AND classid = ($1::bigint >> 32 & 4294967295) AND objid = ($1 & 4294967295)
-        """
-
     private static func isFree(_ number: String) -> String {
         "CASE WHEN pg_try_advisory_lock(\(number)) THEN pg_advisory_unlock(\(number)) ELSE false END"
     }

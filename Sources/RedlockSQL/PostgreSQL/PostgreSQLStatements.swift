@@ -20,7 +20,6 @@ struct PostgreSQLStatements {
         case write
         case holder
         case number
-        case subscribers
         case clock
         case facts
         case replaceRecord
@@ -84,8 +83,6 @@ struct PostgreSQLStatements {
             """
         case .number:
             "SELECT number FROM \(table) WHERE \(isOfKey) AND number > 0"
-        case .subscribers:
-            PostgreSQLChannel.subscribers
         case .clock:
             "SELECT \(microseconds("clock_timestamp()"))"
         case .facts:

@@ -27,7 +27,7 @@ extension Answer {
             let ownerIDs = (report.value?.holders ?? []).map { $0.owner?.ownerID.description ?? "" }.sorted()
             let waiters = report.waiters.map { "\($0.order) \($0.want)" }
             return
-                "key(\(form), \(ownerIDs) of \(report.holderCount), waiters \(waiters), number \(report.fencingCounter ?? -1), subscribers \(report.subscribers ?? -1))"
+                "key(\(form), \(ownerIDs) of \(report.holderCount), waiters \(waiters), number \(report.fencingCounter ?? -1))"
         default: return "\(self)"
         }
     }

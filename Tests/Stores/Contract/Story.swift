@@ -49,16 +49,12 @@ struct Story {
         let command = store.received(command)
         let resources = command.names.map { names.firstIndex(of: $0) ?? -1 }
         model.forgetMessages()
-        var (answer, _) =
+        let (answer, _) =
             command.mode == .several
             ? model.execute(command, on: resources, at: wall.count)
             : model.execute(command, on: resources[0], at: wall.count)
-        if case .key(var report) = answer, command.operation == .ask(.key) {
-            report.subscribers = resources == [0] ? 1 : 0
-            answer = .key(report)
-        }
         let messages = model.published.filter { $0.resource == 0 && store.hasChannels }.map(\.message)
-        return (store.reported(answer, to: command), messages)
+        return (store.reported(answer), messages)
     }
 }
 

@@ -19,8 +19,8 @@ import Testing
         reader.expect(.requestHandOver, .requestHandOver, .ask(.key))
         var answers = try [.integer(0), .integer(0), .null, .integer(-2)].map { try reader.read($0) }
         reader.expect(.verb(.release()))
-        answers += try [.null, .null, .null, .integer(1)].map { try reader.read($0) }
-        #expect(answers == [.granted, .granted, nil, nil, nil, nil, .key(KeyReport()), .released])
+        answers += try [.null, .null, .integer(1)].map { try reader.read($0) }
+        #expect(answers == [.granted, .granted, nil, nil, nil, .key(KeyReport()), .released])
         #expect(throws: ReplyReader.ProtocolError.self) { try reader.read(.ok) }
     }
 
@@ -104,24 +104,22 @@ import Testing
     @Test("a node's replies become a report, or the reason why there is none")
     func replies() throws {
         let ownerID = OwnerID(number: 7)
-        let waiting = Reply.list([.text("redlock:k"), .integer(2)])
-        let full = try report([.text("\(ownerID) web"), .integer(1_500), .text("42"), waiting])
+        let full = try report([.text("\(ownerID) web"), .integer(1_500), .text("42")])
         #expect(
             full
                 == KeyReport(
-                    value: .lock(ownerID, label: "web"), remaining: .milliseconds(1_500), fencingCounter: 42,
-                    subscribers: 2))
-        #expect(try report([.text("x"), .integer(-1), .null, waiting]).remaining == .forever)
+                    value: .lock(ownerID, label: "web"), remaining: .milliseconds(1_500), fencingCounter: 42))
+        #expect(try report([.text("x"), .integer(-1), .null]).remaining == .forever)
         // The key expired between two answers.
-        #expect(try report([.text("x"), .integer(-2), .null, waiting]) == KeyReport(subscribers: 2))
-        #expect(try report([.null, .integer(900), .null, waiting]) == KeyReport(subscribers: 2))
-        // Numbers and waiters are no secret of the lock: without permission to read them, the rest is there.
+        #expect(try report([.text("x"), .integer(-2), .null]) == KeyReport())
+        #expect(try report([.null, .integer(900), .null]) == KeyReport())
+        // Without permission to read the fencing counter, the rest is there.
         let denied = Reply.error("NOPERM no")
-        #expect(try report([.null, .integer(-2), denied, denied]) == KeyReport())
+        #expect(try report([.null, .integer(-2), denied]) == KeyReport())
         #expect(throws: Vote.Failure.errorReply("NOPERM no")) {
-            try report([denied, .integer(-2), .null, waiting])
+            try report([denied, .integer(-2), .null])
         }
-        #expect(throws: Vote.Failure.self) { try report([.text("x"), denied, .null, waiting]) }
+        #expect(throws: Vote.Failure.self) { try report([.text("x"), denied, .null]) }
     }
 }
 
