@@ -9,7 +9,8 @@ enum TicketCommands {
         "acquire", operands: "RESOURCE", summary: "acquires a lock for later steps, and prints its ticket",
         options: [
             Option("fencing", help: "get a fencing token: `cut -d. -f4` of the ticket"),
-            Option("ttl", value: .text("TIME"), help: "how long the lock lasts (1h)").orVariable("REDLOCK_TTL"),
+            // REDLOCK_TTL is chosen for locks that are renewed. It would end a ticket in the middle of its step.
+            Option("ttl", value: .text("TIME"), help: "how long the lock lasts (1h)"),
         ] + options(["wait", "nonblock", "conflict-exit-code"]),
         notes: """
             Nothing renews the lock. If the script dies, it lasts for the rest of its ttl;

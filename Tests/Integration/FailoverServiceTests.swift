@@ -81,7 +81,7 @@ struct FailoverServiceTests {
     @Test("A job sits out the quarantine of a new server, and a long lock does not lengthen the next one")
     func longLock() async throws {
         let cluster = try await startCluster(nodes: 1)
-        try await cluster.expect("REDLOCK_TTL=30m $R acquire -n deploy", saying: "it is new", ".1800000.")
+        try await cluster.expect("$R acquire --ttl 30m -n deploy", saying: "it is new", ".1800000.")
         try await RedisNode(server: cluster.nodes[0]).restart()
         try await cluster.start("exec $R run -n other -- true").skip(to: "36 s of quarantine")
     }

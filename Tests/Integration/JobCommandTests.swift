@@ -75,9 +75,9 @@ struct JobCommandTests {
         try await cluster.expect("\(job) --time-zone UTC+9 d -- true", exits: 64)
     }
 
-    @Test("A ticket lasts for a deploy without any option, and its release says if it was lost")
+    @Test("A ticket lasts for a deploy whatever the TTL of jobs is, and its release says if it was lost")
     func ticket() async throws {
-        let ticket = try await cluster.expect("$ACQUIRE deploy")[0]
+        let ticket = try await cluster.expect("REDLOCK_TTL=48s $ACQUIRE deploy")[0]
         #expect(TestNodes(cluster)[0].lifetime(of: "deploy") > .seconds(1_800))
         cluster.onAll("SET", "deploy", "another client", "EX", "3600")
         try await cluster.expect("$R release --node-timeout 10s \(ticket)", exits: 76)
