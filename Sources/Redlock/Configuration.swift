@@ -84,8 +84,8 @@ extension Redlock {
         /// For `redlock-sim live`, whose scenarios must end after a given number of attempts. Nil for no limit.
         package var maximumAttempts: Int?
 
-        /// How long before the end of validity a holder learns that its lease is lost. Default nil: a tenth of the TTL.
-        /// 0 to half of the TTL; a longer margin counts as half.
+        /// How long before the end of validity a holder learns that its lease is lost. Default nil: a tenth of the TTL, or of a
+        /// shorter ``maximumHold``. 0 to half of that time; a longer margin counts as half.
         public var lossMargin: Duration?
 
         /// The longest time that a lease may be held, renewals included; at least 10 ms. Default nil: no limit, so a body that hangs

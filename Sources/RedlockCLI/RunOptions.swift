@@ -46,7 +46,8 @@ struct RunOptions: Sendable {
             Option("permits", value: .text("COUNT"), help: "run beside up to COUNT - 1 others"),
             Option("fencing", help: "get a fencing token in REDLOCK_FENCING_TOKEN"),
             Option("at-least", value: .text("TIME"), help: "hold the lock this long, even if COMMAND is quicker"),
-            Option("max-hold", value: .text("TIME"), help: "end COMMAND by this time (no limit)"),
+            Option(
+                "max-hold", value: .text("TIME"), help: "kill COMMAND then; SIGTERM comes a little earlier (no limit)"),
         ].under("The lock") + OnceOptions.options.under("A job that runs once, on one of many machines")
         + [
             Option("forever", help: "start COMMAND again whenever the lock is held again"),
@@ -87,7 +88,7 @@ struct RunOptions: Sendable {
             try arguments.number("conflict-exit-code", 0...255, otherwise: Int(ExitCode.heldByAnother)))
         configuration.maximumHold = try arguments.time("max-hold", Self.holdLimits)
         // A loss is reported this long before the end of the lock.
-        let margin = min(ttl / 10, (configuration.maximumHold ?? ttl) / 2)
+        let margin = min(ttl, configuration.maximumHold ?? ttl) / 10
         let grace = try arguments.time("grace") ?? margin
         configuration.fencing = arguments.has("fencing")
         format = arguments.has("json") ? .json : arguments.has("verbose") ? .text : .quiet

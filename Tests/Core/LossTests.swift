@@ -142,19 +142,19 @@ import Testing
         play(nodes: 1) { script in
             let start = script.now
             let lock = script.hold(ttl: .seconds(10), maximumHold: .seconds(5))
-            script.advance(by: .seconds(4))
+            script.advance(by: .milliseconds(4_500))
             let loss = Loss(reason: .maximumHold, validUntil: start + .seconds(5), votes: [.granted])
             #expect(script.news() == [.lost(lock, loss)])
         }
     }
 
-    @Test("The loss margin takes at most half of the maximum hold")
+    @Test("The loss margin is a tenth of a maximum hold that is shorter than the TTL")
     func shortMaximumHold() {
         play(nodes: 1) { script in
             let start = script.now
             // A tenth of this TTL would be more than the whole hold.
             let lock = script.hold(ttl: .seconds(100), maximumHold: .seconds(2))
-            script.advance(by: .milliseconds(999))
+            script.advance(by: .milliseconds(1_799))
             #expect(script.news() == [])
             script.advance(by: .milliseconds(1))
             let loss = Loss(reason: .maximumHold, validUntil: start + .seconds(2), votes: [.granted])

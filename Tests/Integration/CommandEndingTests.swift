@@ -424,7 +424,7 @@ struct CommandEndingTests {
     func ownWords() async throws {
         let cluster = try await startCluster(nodes: 1)
         let outcome = try await Programs.run(
-            words(cluster, ["--max-hold", "4s", "--ttl", "20s", "r", "--", "sleep", "600"]))
+            words(cluster, ["--max-hold", "15s", "r", "--", "sleep", "600"]))
         #expect(outcome.status == .exited(76))
         #expect(outcome.lines.first?.contains("(--max-hold)") == true, "\(outcome.lines)")
     }

@@ -61,7 +61,7 @@ struct OperatorHabitTests {
     func stoppedAtLoss() async throws {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect(
-            "$RUN --max-hold 4s --grace 60s r -- sh -c 'trap \"echo tidied; exit\" TERM; kill -STOP $$; sleep 60'",
+            "$RUN --max-hold 10s --grace 60s r -- sh -c 'trap \"echo tidied; exit\" TERM; kill -STOP $$; sleep 60'",
             exits: 76, saying: "tidied")
     }
 

@@ -52,10 +52,11 @@ struct LockTerms: Sendable {
 }
 
 extension Hold {
-    /// When the lease is lost unless it is renewed. This is ahead of the end of validity, so that the holder can stop in time, but by
-    /// no more than half of the TTL or of the maximum hold.
+    /// When the lease is lost unless it is renewed. This is ahead of the end of validity, so that the holder can stop in time: by
+    /// default by a tenth of the TTL or of a shorter maximum hold, and never by more than half.
     func lossInstant(_ policy: Policy) -> Instant {
-        validUntil - min(policy.parameters.lossMargin ?? ttl / 10, min(ttl, maximumHoldEnd - start) / 2)
+        let length = min(ttl, maximumHoldEnd - start)
+        return validUntil - min(policy.parameters.lossMargin ?? length / 10, length / 2)
     }
 
     /// Why the time of the lease is up; nil if it is not.
