@@ -213,6 +213,8 @@ extension RunCommand {
                 log.failure("\(error)", code: "failed")
                 return ExitCode.system
             }
+            // With `--conflict-exit-code 0` a conflict is no failure, so cron must not send a mail about it.
+            if error.code == .heldByAnother, options.conflictExitCode == 0, log.format == .quiet { return 0 }
             let hint = error.code == .heldByAnother ? parent.map(\.hint) : nil
             log.failure(
                 EventLog.withOptionNames(error.description), code: error.code.rawValue,

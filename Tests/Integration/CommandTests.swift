@@ -164,6 +164,7 @@ struct CommandTests {
         let words = ["--node", cluster.urls[0]] + options
         let held = try await Programs.run([Programs.redlock, "run"] + words + ["r", "--", "true"])
         #expect(held.status == status, "\(held.lines)")
+        #expect(held.lines.isEmpty == (status == .exited(0)), "only a failure is printed")
         // The command keeps its own exit code.
         let free = try await Programs.run([Programs.redlock, "run"] + words + ["free", "--", "sh", "-c", "exit 5"])
         #expect(free.status == .exited(5), "\(free.lines)")
