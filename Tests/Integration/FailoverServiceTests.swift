@@ -78,6 +78,16 @@ struct FailoverServiceTests {
         await redlock.shutdown()
     }
 
+    @Test("The doctor's advice begins the quarantine of a node that no client has seen since its restart")
+    func unnoticedRestart() async throws {
+        let cluster = try await startDeclaredCluster(nodes: 3)
+        try await RedisNode(server: cluster.nodes[0]).restart()
+        let doctor = "$R doctor --timeout 30s || true"
+        try await cluster.expect(doctor, saying: "redlock run any -- true")
+        try await cluster.expect("$R run --node-timeout 10s any -- true")
+        try await cluster.expect(doctor, saying: "ends by itself")
+    }
+
     @Test("A job sits out the quarantine of a new server, and a long lock does not lengthen the next one")
     func longLock() async throws {
         let cluster = try await startCluster(nodes: 1)

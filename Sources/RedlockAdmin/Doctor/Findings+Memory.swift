@@ -55,7 +55,9 @@ extension NodeFindings {
                     risk: server.hasRecord
                         ? "New jobs wait for up to \(left). Holders keep their locks."
                         : "New jobs wait for up to \(left) after the first client has connected. The doctor does not start that time.",
-                    change: "Nothing. The quarantine ends by itself."))
+                    change: server.hasRecord
+                        ? "Nothing. The quarantine ends by itself."
+                        : "Take any lock to begin the quarantine now: redlock run any -- true"))
         }
         if let hidden = server.hidden {
             findings.append(
