@@ -7,7 +7,7 @@ import RedlockIO
 extension JobStatus? {
     var lines: [String] {
         guard let job = self else {
-            return ["never ran as a job; only --schedule, --every and --once record their runs"]
+            return ["no job record: it never ran with --schedule, --every or --once, or the nodes have lost its record"]
         }
         let lines = [
             "running now:  \(job.running?.description ?? "no")",

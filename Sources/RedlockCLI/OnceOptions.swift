@@ -24,7 +24,7 @@ struct OnceOptions: Sendable {
         .init("every", value: .text("PERIOD"), help: "once for each period, with an offset in UTC: 15m, 1d+3h"),
         .init("once", value: .text("NAME"), help: "once for this name, such as a date or a version"),
         .init("once-for", value: .text("TIME"), help: "how long the nodes remember the run, at least (1d)"),
-        .init("once-ok", help: "exit with 0 if it is done, skipped or runs elsewhere"),
+        .init("once-ok", help: "exit with 0 if this run is done, skipped or under way"),
         .init("attempts", value: .text("COUNT"), help: "how often a run may fail, on all machines (3)"),
         .init("retry-delay", value: .text("TIME"), help: "pause after a failure; doubles up to 6 times (5s)"),
         .init("starting-deadline", value: .text("TIME"), help: "skip a run not begun by then (none)"),

@@ -29,7 +29,9 @@ struct Settings {
             try add(line.drop { $0 <= 0x20 }, position: "line \(index + 1) of \(name)")
         }
         if status.st_mode & S_IROTH != 0, file.values.contains(where: { $0.contains(UInt8(ascii: "@")) }) {
-            Console.complain("redlock: every user can read the credentials in \(name); use chmod 600")
+            Console.complain(
+                "redlock: every user can read the credentials in \(name); give it the group of your jobs, and use chmod 640"
+            )
         }
     }
 

@@ -174,7 +174,10 @@ struct JobTests {
         try folder.write("REDLOCK_NODES=redis://:secret@127.0.0.1:1", to: "conf")
         try await cluster.expect(
             "cd \(folder.path); chmod 644 conf; REDLOCK_NODES= $R status --config conf r", exits: 69,
-            saying: "chmod 600")
+            saying: "chmod 640")
+        let advised = try await cluster.expect(
+            "cd \(folder.path); chmod 640 conf; REDLOCK_NODES= $R status --config conf r", exits: 69)
+        #expect(!advised.joined().contains("chmod"))
         try await cluster.expect("$R status --config /dev/zero r", exits: 64, saying: "at most 65536 bytes")
         withExtendedLifetime(folder) {}
     }
