@@ -29,7 +29,7 @@ export PREFIX DESTDIR
 # Without it, SwiftPM writes the package traits into each command in random order, and compiles everything anew.
 export SWIFT_DETERMINISTIC_HASHING = 1
 # The targets choose their tests. Settings of .ci/test that were left in the environment must not.
-unexport TESTS ONLY SLOW AGAIN
+unexport TESTS ONLY SLOW
 MAKEFLAGS += --no-print-directory
 
 .PHONY: help api bench charts check deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-sim sanitize sim lint model mutants uninstall
@@ -83,22 +83,22 @@ test-all:
 
 test-portable:
 	@.ci/needs
-	@TESTS=wire AGAIN=yes .ci/test -Xswiftc -DPORTABLE -Xcc -DPORTABLE --scratch-path .build-portable $(SWIFT_FLAGS)
+	@TESTS=wire .ci/test -Xswiftc -DPORTABLE -Xcc -DPORTABLE --scratch-path .build-portable $(SWIFT_FLAGS)
 
 # The builds without any package trait and with all of them.
 suites = traits
 test-traits:
 	@.ci/step plain .ci/plain $(SWIFT_FLAGS)
 	@NEEDS=traits .ci/needs
-	@TESTS=$(suites) SLOW=$(slow) AGAIN=yes .ci/step stores .ci/test $(TESTED) $(SWIFT_FLAGS)
+	@TESTS=$(suites) SLOW=$(slow) .ci/step stores .ci/test $(TESTED) $(SWIFT_FLAGS)
 
 # What `make test-all` adds to `make test`.
 test-rest: slow = yes
 test-rest: suites = wire
 test-rest: test-traits
 	@TESTS=portable SLOW=yes .ci/step seeds .ci/test $(SWIFT_FLAGS)
-	@ONLY='^Redlock(API|Store|Integration)' AGAIN=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
-	@ONLY='Contract|Sentinel|Cluster' AGAIN=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
+	@ONLY='^Redlock(API|Store|Integration)' SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
+	@ONLY='Contract|Sentinel|Cluster' SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
 
 redlock-sim:
 	@$(needs)
@@ -131,14 +131,14 @@ test-compose:
 	@.ci/needs
 	@SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/compose
 
-# If no chroot can be made, prints one line and fails with 75. A chroot needs root, debootstrap and a source of packages.
+# If no chroot can be made, prints one line and fails with 78. A chroot needs root, debootstrap and a source of packages.
 test-debian13:
 	@SLOW=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/debian13 redis valkey
 
 sanitize:
 	@$(needs)
-	@TESTS=wire AGAIN=yes .ci/test $(with_traits) --sanitize=thread --scratch-path .build/thread $(SWIFT_FLAGS)
-	@TESTS=wire AGAIN=yes ASAN_OPTIONS=detect_leaks=0 .ci/test $(with_traits) --sanitize=address --scratch-path .build/address $(SWIFT_FLAGS)
+	@TESTS=wire .ci/test $(with_traits) --sanitize=thread --scratch-path .build/thread $(SWIFT_FLAGS)
+	@TESTS=wire ASAN_OPTIONS=detect_leaks=0 .ci/test $(with_traits) --sanitize=address --scratch-path .build/address $(SWIFT_FLAGS)
 
 fuzz:
 	@.ci/needs
