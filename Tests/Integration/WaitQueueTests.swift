@@ -140,6 +140,7 @@ struct WaitQueueTests {
         await events.wait { $0.kind == .queued && $0.position == Limits.waiters + 1 }
         #expect(cluster.nodes[0].command("ZCARD", "r{r}:redlock-queue") == .integer(.init(Limits.waiters)))
         #expect(try await redlock.status(of: "r").waiters.count == Limits.reportedWaiters)
+        try await cluster.expect("$R status $LOOK r other", exits: 1, saying: " \(Limits.reportedWaiters)+ ")
         waiter.cancel()
         await redlock.shutdown()
     }
