@@ -190,6 +190,7 @@ struct FindingTests {
         let finding = try #require(young.findings().first)
         #expect(young.codes == [.inQuarantine] && !finding.costsVote)
         #expect(finding.risk.contains("up to 3 s"), "\(finding.risk)")
+        #expect(finding.change.hasPrefix("Nothing"))
     }
 
     @Test(

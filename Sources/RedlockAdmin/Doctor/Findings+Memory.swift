@@ -46,18 +46,20 @@ extension NodeFindings {
         var findings: [Finding] = []
         if let quarantine = server.quarantine, quarantine.reason != .recovering {
             let left = server.quarantineLeft.secondsText
+            // A new server may become the target of an address, and must not have granted a lock by then.
+            let isNew = quarantine.reason == .dataLoss(.firstUse)
             findings.append(
                 Finding(
                     .note, code: .inQuarantine,
-                    seen: quarantine.reason == .dataLoss(.firstUse)
+                    seen: isNew
                         ? "it is new, or has restarted without data"
                         : "it may have lost locks in a failover, a restart or a restore",
                     risk: server.hasRecord
                         ? "New jobs wait for up to \(left). Holders keep their locks."
                         : "New jobs wait for up to \(left) after the first client has connected. The doctor does not start that time.",
-                    change: server.hasRecord
+                    change: server.hasRecord || isNew
                         ? "Nothing. The quarantine ends by itself."
-                        : "Take any lock to begin the quarantine now: redlock run any -- true"))
+                        : "To begin the quarantine now, take any lock on these nodes: redlock run any -- true"))
         }
         if let hidden = server.hidden {
             findings.append(
