@@ -2,7 +2,7 @@ import RedlockAdmin
 import RedlockCommandSupport
 import RedlockIO
 
-// The status of a job as text and as JSON. Nil is a name that never ran.
+// The status of a job as text and as JSON. Nil is a name without a record.
 
 extension JobStatus? {
     var lines: [String] {
@@ -21,7 +21,7 @@ extension JobStatus? {
 
     var json: JSONObject {
         var object = JSONObject()
-        object.add("state", value: map { $0.running == nil ? "idle" : "running" } ?? "never_ran")
+        object.add("state", value: map { $0.running == nil ? "idle" : "running" } ?? "no_record")
         object.add("running", value: self?.running?.json)
         object.add("interrupted", value: self?.interrupted?.json)
         object.add("last_success", value: self?.lastSuccess?.json)

@@ -69,7 +69,7 @@ enum StatusCommand {
     /// The state of the locks at one time.
     private struct View {
         var statuses: [LockStatus]
-        /// For the names whose record was read. The value is nil for a name that never ran as a job.
+        /// For the names whose record was read. The value is nil for a name without a job record.
         var jobs: [Resource: JobStatus?] = [:]
         /// Lines about what could not be searched or shown.
         var remarks: [String] = []

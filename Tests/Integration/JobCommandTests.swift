@@ -40,7 +40,7 @@ struct JobCommandTests {
         let status = "$R status $LOOK"
         try await cluster.expect(
             "\(status) --max-age 26h r", exits: 1, saying: "never ran", "has not succeeded in the last 26h")
-        try await cluster.expect("\(status) --json r", exits: 1, saying: #""job":{"state":"never_ran"}"#)
+        try await cluster.expect("\(status) --json r", exits: 1, saying: #""job":{"state":"no_record"}"#)
         try await cluster.expect("$RUN --once v1 --holder first r -- sh -c 'exit 3'", exits: 3)
         try await cluster.expect(
             "$RUN --once v2 r -- \(status) r", saying: "running now:  run v2", "last success: never", "first, took",
