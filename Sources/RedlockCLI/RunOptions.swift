@@ -37,7 +37,8 @@ struct RunOptions: Sendable {
                 "wait", short: "w", value: .text("TIME"), help: "wait for a holder, or `forever` (ttl + 5s, min 35s)"
             ).also(
                 "timeout"),
-            Option("nonblock", short: "n", help: "do not wait for a holder, only for a quarantine").also("nb"),
+            Option("nonblock", short: "n", help: "do not wait for a holder, only for a quarantine or a retry").also(
+                "nb"),
             Option(
                 "conflict-exit-code", short: "E", value: .text("CODE"),
                 help: "exit code if the lock is held, 0 to 255 (75)"),
@@ -47,11 +48,13 @@ struct RunOptions: Sendable {
             Option("fencing", help: "get a fencing token in REDLOCK_FENCING_TOKEN"),
             Option("at-least", value: .text("TIME"), help: "hold the lock this long, even if COMMAND is quicker"),
             Option(
-                "max-hold", value: .text("TIME"), help: "kill COMMAND then; SIGTERM comes a little earlier (no limit)"),
+                "max-hold", value: .text("TIME"), help: "end the lock then, and stop COMMAND just before (no limit)"),
         ].under("The lock") + OnceOptions.options.under("A job that runs once, on one of many machines")
         + [
             Option("forever", help: "start COMMAND again whenever the lock is held again"),
-            Option("grace", value: .text("TIME"), help: "time from SIGTERM to SIGKILL after a loss (ttl / 10)"),
+            Option(
+                "grace", value: .text("TIME"),
+                help: "time from SIGTERM to SIGKILL after a loss (a tenth of the ttl, or of a shorter --max-hold)"),
             Option("release-at-exit", help: "release when COMMAND ends, though its descendants run on"),
             ClientOptions.holder,
             Option("json", help: "print events to standard error as lines of JSON"),
