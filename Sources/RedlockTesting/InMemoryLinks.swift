@@ -112,14 +112,13 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         while !touched.isEmpty {
             let nodes = touched
             touched = NodeSet()
-            let now = shared.now
             // All nodes execute at once, and before any answers. So a test that has its lease finds the key on each of them.
             let results = shared.state.withLock { state in
-                nodes.map { execute($0, kind: .commands, at: now, state: &state) }
+                nodes.map { execute($0, kind: .commands, state: &state) }
             }
             for (node, result) in zip(nodes, results) {
                 deliver(result, node: node, kind: .commands)
-                serve(node, kind: .subscriptions, at: now)
+                serve(node, kind: .subscriptions)
             }
         }
     }
@@ -146,13 +145,12 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     // MARK: Serving
 
     private func serve(_ node: Int) {
-        let now = shared.now
-        for kind in Kind.allCases { serve(node, kind: kind, at: now) }
+        for kind in Kind.allCases { serve(node, kind: kind) }
     }
 
-    private func serve(_ node: Int, kind: Kind, at now: InMemoryNodes.Moment) {
+    private func serve(_ node: Int, kind: Kind) {
         guard links[index(node, kind: kind)] != nil else { return }
-        deliver(shared.state.withLock { execute(node, kind: kind, at: now, state: &$0) }, node: node, kind: kind)
+        deliver(shared.state.withLock { execute(node, kind: kind, state: &$0) }, node: node, kind: kind)
     }
 
     /// What a node has to say on one link.
@@ -166,14 +164,14 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     }
 
     /// Has the node execute what is due; nil if there is no link.
-    private func execute(_ node: Int, kind: Kind, at now: InMemoryNodes.Moment, state: inout InMemoryNodes.State)
-        -> Output?
-    {
+    private func execute(_ node: Int, kind: Kind, state: inout InMemoryNodes.State) -> Output? {
         let place = index(node, kind: kind)
         guard links[place] != nil else { return nil }
         var output = Output(hasWaiters: !state.waiters.isEmpty)
         output.isOver = !state.nodes[node].isRunning || state.nodes[node].run != links[place]!.run
         guard !output.isOver, !state.nodes[node].hangs else { return output }
+        // The time is read under the lock. An earlier reading would look like a clock that was set back, which ends queue entries.
+        let now = shared.now
         // The requests are moved out of the link and back, so that the array is not copied.
         var requests: [(request: Request, due: Int64)] = []
         swap(&requests, &links[place]!.requests)

@@ -369,7 +369,6 @@ extension InMemoryNodes {
 
     /// Changes the nodes, and notifies all links.
     private func change(_ body: (inout State, Moment) -> Void) {
-        let now = self.now
         let links = state.withLock { state in
             body(&state, now)
             state.changes += 1

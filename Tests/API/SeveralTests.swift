@@ -47,23 +47,22 @@ struct SeveralTests {
         await two.shutdown()
     }
 
-    @Test("are granted when the last of them is released, by this process or another")
+    @Test("are granted when the last of them is released, by this process or another", .timeLimit(.minutes(1)))
     func waits() async throws {
         let nodes = InMemoryNodes(3)
         var configuration = Redlock.Configuration()
         // So long that only a release can wake the waiter.
         configuration.fallbackDelay = .seconds(3_000)
-        configuration.retryDelay = .seconds(60)
         let (one, two) = (
             try Redlock(nodes: nodes, configuration: configuration),
             try Redlock(nodes: nodes, configuration: configuration)
         )
         let (a, b) = (
-            try await one.acquire("a", ttl: .seconds(60), autoRenew: false),
-            try await two.acquire("b", ttl: .seconds(60), autoRenew: false)
+            try await one.acquire("a", ttl: .seconds(3_000), autoRenew: false),
+            try await two.acquire("b", ttl: .seconds(3_000), autoRenew: false)
         )
         let task = Task {
-            try await one.acquire(["b", "a"], ttl: .seconds(60), waitingUpTo: .seconds(3_000), autoRenew: false)
+            try await one.acquire(["b", "a"], ttl: .seconds(3_000), waitingUpTo: .seconds(3_000), autoRenew: false)
         }
         await nodes.wait { $0.waiters(for: "a") == 1 && $0.waiters(for: "b") == 1 }
         await a.release()
@@ -72,7 +71,7 @@ struct SeveralTests {
         #expect(nodes.isHeld("a") && nodes.isHeld("b"))
         // A waiter for one name hears of the release of all.
         let next = Task {
-            try await two.acquire("b", ttl: .seconds(60), waitingUpTo: .seconds(3_000), autoRenew: false)
+            try await two.acquire("b", ttl: .seconds(3_000), waitingUpTo: .seconds(3_000), autoRenew: false)
         }
         await nodes.wait { $0.waiters(for: "b") == 2 }
         await lease.release()
