@@ -11,10 +11,10 @@ import Testing
 /// Runs the command as a user does, on real servers. On a machine that is too busy, a run is inconclusive: exit code 2.
 @Suite("redlock-sim live", .serialized, .enabled(if: Workplace.canPreload))
 struct LiveCommandTests {
-    private static func run(_ line: String, environment: [String] = []) async throws -> ChildProcess.Status {
+    private static func run(_ line: String, environment: [String] = []) async throws -> ChildProcess.Outcome {
         try await onOwnThread {
             let command = ["env"] + environment + [Workplace.program] + line.split(separator: " ").map { String($0) }
-            return try ChildProcess(command).wait()
+            return try ChildProcess.run(command)
         }
     }
 
@@ -22,10 +22,10 @@ struct LiveCommandTests {
         "live scenarios end as simulated: tolerated faults keep the lock, a broken assumption breaks it",
         .slow("seven scenarios on real servers, in real time"))
     func scenarios() async throws {
-        let status = try await Self.run(
+        let outcome = try await Self.run(
             "scenario run happy-path crash-aof crash-amnesia clock-jump-forward power-loss-always flushall-one out-of-memory --live --jobs 3"
         )
-        #expect(status == .exited(0))
+        #expect(outcome.status == .exited(0), "\(outcome.text)")
     }
 
     @Test(
@@ -35,10 +35,10 @@ struct LiveCommandTests {
         let folder = try TemporaryFolder()
         let report = folder.path + "/report"
         let page = folder.path + "/page"
-        let status = try await Self.run(
+        let outcome = try await Self.run(
             "live --profile tolerated --duration 6s --clients 4 --locks 2 --seed 3 --json \(report) --html \(page)",
             environment: ["TMPDIR=\(folder.path)"])
-        #expect(status == .exited(0))
+        #expect(outcome.status == .exited(0), "\(outcome.text)")
         #expect(folder.names == ["page", "report"], "servers' folders are gone")
     }
 
@@ -79,7 +79,7 @@ struct LiveCommandTests {
         ])
     func badInput(line: String) async throws {
         let folder = try TemporaryFolder()
-        #expect(try await Self.run(line, environment: ["TMPDIR=\(folder.path)"]) == .exited(64), "\(line)")
+        #expect(try await Self.run(line, environment: ["TMPDIR=\(folder.path)"]).status == .exited(64), "\(line)")
         #expect(folder.names.isEmpty)
     }
 
@@ -87,9 +87,9 @@ struct LiveCommandTests {
     func missing() async throws {
         let folder = try TemporaryFolder()
         for environment in ["PATH=/nowhere", "REDLOCK_CLOCK_SHIM=/nowhere", "TMPDIR=/nowhere"] {
-            let status = try await Self.run(
+            let outcome = try await Self.run(
                 "live --scenario clock-jump-forward", environment: ["TMPDIR=\(folder.path)", environment])
-            #expect(status == .exited(64), "\(environment)")
+            #expect(outcome.status == .exited(64), "\(environment)")
             #expect(folder.names.isEmpty, "\(environment)")
         }
     }
