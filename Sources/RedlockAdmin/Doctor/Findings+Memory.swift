@@ -46,7 +46,7 @@ extension NodeFindings {
         var findings: [Finding] = []
         if let quarantine = server.quarantine, quarantine.reason != .recovering {
             let left = server.quarantineLeft.secondsText
-            // A new server may become the target of an address, and must not have granted a lock by then.
+            // Do not advise a lock on a new server: an address may be moved to it, which is safe only if it has granted none.
             let isNew = quarantine.reason == .dataLoss(.firstUse)
             findings.append(
                 Finding(
