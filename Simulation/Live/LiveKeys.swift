@@ -24,10 +24,10 @@ enum LiveKeys {
         isReservation(value) ? longestReservation(options) : options.ttl
     }
 
-    /// A reservation lasts as long as an entry in the wait queue, whatever the TTL is. Nodes round it
-    /// up to milliseconds.
+    /// A reservation lasts as long as an entry in the wait queue, whatever the TTL is. In nanoseconds, rounded up to whole milliseconds.
     static func longestReservation(_ options: SimulationOptions) -> Int64 {
-        2 * options.fallbackDelay + 4 * options.nodeTimeout + SimulationOptions.milliseconds(1)
+        let lifetime = Nanoseconds(2 * options.fallbackDelay) + Limits.entryMargin
+        return SimulationOptions.milliseconds(lifetime.millisecondsRoundedUp)
     }
 
     private static func isReservation(_ value: String) -> Bool { StoredValue([UInt8](value.utf8)) == .reserved }

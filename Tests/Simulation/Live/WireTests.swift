@@ -1,6 +1,8 @@
 import Redlock
 import RedlockJSON
+import RedlockServers
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockLive
@@ -23,6 +25,29 @@ struct WireTests {
         #expect(LiveKeys.ownerID(in: held) == Self.token)
         #expect(LiveKeys.longestLife(of: reserved, options) > 2 * options.ttl)
         #expect(LiveKeys.longestLife(of: held, options) == options.ttl)
+    }
+
+    @Test("the longest reservation is the lifetime that the library gives to an entry in the wait queue")
+    func longestReservation() async throws {
+        let cluster = try await onOwnThread { try LocalCluster(nodes: 1) }
+        let node = cluster.nodes[0]
+        var configuration = ClientConfiguration(.soak, client: 0).redlock
+        configuration.quarantine = .off
+        let redlock = try Redlock(nodes: cluster.urls, configuration: configuration)
+        #expect(node.command("SET", "r", Self.token, "PX", "600000") == .status("OK"))
+        let waiter = Task { try await redlock.acquire("r", ttl: .seconds(2), waitingUpTo: .seconds(600)) }
+        var entry: [Substring] = []
+        try await eventually("the waiter is in the queue") {
+            let firstEntry = "return redis.call('ZRANGE', redis.call('KEYS', '*queue*')[1], 0, 0)[1]"
+            guard case .string(let member) = node.command("EVAL", firstEntry, "0") else { return false }
+            entry = member.split(separator: " ")
+            return true
+        }
+        waiter.cancel()
+        await redlock.shutdown()
+        // An entry begins with its order, its expiry, and its lifetime in milliseconds.
+        let lifetime = try #require(Int64(entry[2]))
+        #expect(LiveKeys.longestReservation(.soak) / 1_000_000 == lifetime)
     }
 
     @Test("the sniffer reads commands, however they are split", arguments: [1, 2, 7, 1_000])
