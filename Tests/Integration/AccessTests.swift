@@ -113,8 +113,15 @@ struct AccessTests {
     func beside(rule: String) async throws {
         let (cluster, urls) = try await cluster(Self.rules + (rule.isEmpty ? [] : [rule]))
         #expect(try await works(cluster, urls))
-        #expect(try await wakes(cluster, urls))
+        // Without a wait queue nobody is woken, so a waiter has to ask again. The TTL is too long to help it.
         let redlock = try Redlock.patient(urls)
+        let (waiter, events) = try Redlock.observed(urls) { $0.fallbackDelay = .seconds(1) }
+        let lease = try await redlock.acquire("lock:w", ttl: .seconds(600), waitingUpTo: .seconds(10))
+        let next = Task { try await waiter.acquire("lock:w", ttl: .seconds(30), waitingUpTo: .seconds(60)) }
+        await events.wait { $0.kind == .retry }
+        await lease.release()
+        try await next.value.release()
+        await waiter.shutdown()
         let reader = try? await redlock.acquire("lock:s", .shared, ttl: .seconds(30))
         #expect((reader != nil) == rule.isEmpty)
         await reader?.release()
