@@ -38,11 +38,15 @@ enum LiveCommand {
         Console.say(["", "This machine delayed the faults by at most \(Format.measured(result.lateness))."])
         if schedule.options.load == nil { Console.say(result.notes) }
         Console.say(result.leaks.map { "leak: \($0)" })
+        if !result.verdict.isProgressChecked {
+            Console.say("Progress was not checked: this machine stalled for longer than the node timeout.")
+        }
         if result.isInterrupted { Console.say("interrupted; all servers and clients were stopped") }
 
         guard result.outcome.verdict == .held else { return ExitCode(result.outcome) }
         guard result.leaks.isEmpty else { return .liveness }
-        return result.isInterrupted || result.outcome.grants == 0 ? .inconclusive : .asExpected
+        let isComplete = !result.isInterrupted && result.verdict.isProgressChecked && result.outcome.grants > 0
+        return isComplete ? .asExpected : .inconclusive
     }
 
     private static func schedule(_ arguments: Arguments) throws -> FaultSchedule {

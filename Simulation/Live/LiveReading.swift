@@ -159,7 +159,9 @@ struct LiveReading {
             add(.strangeExpiry(node: node, resource: resource, milliseconds: left), at: record.at)
         case .keyLeft(let node, let resource, let left):
             add(.keyLeft(node: node, resource: resource, milliseconds: left), at: record.at)
-        case .starved(let resources): add(.starved(resources), at: record.at)
+        // No lock can be granted on a machine that keeps the nodes from answering in time.
+        case .starved(_, let stall) where stall > options.nodeTimeout: verdict.isProgressChecked = false
+        case .starved(let resources, _): add(.starved(resources), at: record.at)
         case .unanswered: add(.unanswered(client: record.client), at: record.at)
         }
     }

@@ -102,7 +102,9 @@ package final class LiveRun {
         try checkOffsets()
         watches = nodes.filter(\.isRedis).map { KeyWatch($0, options: options, history: history) }
         for watch in watches { watch.start() }
-        try timed { try play() }
+        // A stalled machine delays the steps.
+        let stall = try measureStall(during: play)
+        lateness.withLock { $0 = max($0, stall) }
         wait(for: nodeQueues + clientQueues)
         if let error = failure.withLock({ $0 }) { throw error }
         // A user's workload is measured until now, without the requests that the end of the clients cancels.
@@ -152,15 +154,14 @@ package final class LiveRun {
         client.tell(.work(client: client.index, start: start))
     }
 
-    /// Runs `body`, and counts the longest stall of the machine as lateness. A stalled machine delays the steps.
-    private func timed(_ body: () throws -> Void) throws {
+    /// Runs `body`, and returns the longest stall of the machine meanwhile, in nanoseconds.
+    private func measureStall(during body: () throws -> Void) throws -> Int64 {
         let watch = StallWatch()
         watch.start()
-        defer {
-            let stall = watch.stop()
-            lateness.withLock { $0 = max($0, stall) }
-        }
-        try body()
+        let result = Result(catching: body)
+        let stall = watch.stop()
+        try result.get()
+        return stall
     }
 
     func wait(for queues: [DispatchQueue]) {
@@ -186,15 +187,15 @@ package final class LiveRun {
         tally.beginHealed()
         let from = MachineClock.now()
         let bound = Self.patience * options.livenessBound + 30_000_000_000
-        while !tally.haveAllBeenGranted(Self.enoughGrants), !isInterrupted {
-            try checkProgress()
-            guard MachineClock.now() < from + bound else {
-                let starved = tally.starved(Self.enoughGrants).map { String($0) }.joined(separator: ", ")
-                history.add(LiveRecord(.starved(starved), at: MachineClock.now()))
-                return
+        let stall = try measureStall {
+            while !tally.haveAllBeenGranted(Self.enoughGrants), !isInterrupted, MachineClock.now() < from + bound {
+                try checkProgress()
+                MachineClock.sleep(until: from + bound)
             }
-            MachineClock.sleep(until: from + bound)
         }
+        let starved = tally.starved(Self.enoughGrants).map { String($0) }.joined(separator: ", ")
+        guard !starved.isEmpty, !isInterrupted else { return }
+        history.add(LiveRecord(.starved(starved, stall: stall), at: MachineClock.now()))
     }
 
     private var lastProgress: Int64 = 0

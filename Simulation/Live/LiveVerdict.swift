@@ -4,4 +4,6 @@ package import RedlockSimulation
 package struct LiveVerdict: Sendable {
     package var outcome = Outcome()
     package var trace: [TraceRecord] = []
+    /// False if grants did not resume after the faults, while this machine stalled for longer than the node timeout.
+    package var isProgressChecked = true
 }

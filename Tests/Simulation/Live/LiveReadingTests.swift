@@ -172,11 +172,26 @@ struct LiveReadingTests {
         #expect(story.verdict().outcome.worst?.oracle == .ownerIDReuse)
     }
 
+    @Test("a machine that stalls beyond the node timeout excuses missing grants, and never a second holder")
+    func stalledMachine() {
+        func verdict(second: Int64, beyondTimeout: Int64) -> LiveVerdict {
+            var story = Self.twoHolders(second: second)
+            let stall = story.schedule.options.nodeTimeout + beyondTimeout
+            story.records.append(LiveRecord(.starved("0", stall: stall), at: Self.time(9_000)))
+            return story.verdict()
+        }
+        let timely = verdict(second: 3_000, beyondTimeout: 0)
+        #expect(timely.outcome.worst?.oracle == .liveness && timely.isProgressChecked)
+        let stalled = verdict(second: 3_000, beyondTimeout: 1)
+        #expect(stalled.outcome.verdict == .held && !stalled.isProgressChecked)
+        #expect(verdict(second: 1_000, beyondTimeout: 1).outcome.verdict == .violated)
+    }
+
     @Test("a leftover key, a key without expiry, a starved resource and a hung client are noticed")
     func rest() {
         for (content, oracle) in [
             (LiveRecord.Content.keyLeft(node: 1, resource: 0, milliseconds: 5), Oracle.orphanKey),
-            (.strangeExpiry(node: 1, resource: 0, milliseconds: -1), .orphanKey), (.starved("0"), .liveness),
+            (.strangeExpiry(node: 1, resource: 0, milliseconds: -1), .orphanKey), (.starved("0", stall: 0), .liveness),
             (.unanswered, .answers),
         ] {
             var story = Self.twoHolders(second: 3_000)
