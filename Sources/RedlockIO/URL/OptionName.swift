@@ -42,7 +42,7 @@ struct OptionName: CustomStringConvertible {
     func mayMatter(withValue value: Substring) -> Bool {
         let onlyPermits = words.first == "allow" && value == "true"
         guard !onlyPermits, !Self.tuningParts.contains(where: letters.contains) else { return false }
-        if ["server", "path"].contains(letters) || URLScheme.tlsWords.contains(value) { return true }
+        if ["server", "path"].contains(letters) || URLScheme.tlsWords.contains(value.lowercased()[...]) { return true }
         return Self.sensitiveParts.contains(where: letters.contains) || !Self.sensitiveWords.isDisjoint(with: words)
     }
 }

@@ -42,6 +42,7 @@ struct PastedURLTests {
         arguments: supported([
             ("redis://h?host=other", "'host'"), ("redis://h?unixPort=1", "'unixPort'"),
             ("redis://h?x=1;tls_ciphers=a", "by &"), ("redis://h?transport=tls", "'transport'"),
+            ("redis://h?transport=TLS", "'transport'"), ("redis://h?protocol=SSL", "'protocol'"),
             ("redis://h;password=secret", "NAME=VALUE"),
             ("postgres://h/d?ssl=verify-full&ssl_cert_reqs=none", "disagree"), ("redis://h?%68ost=a", "'host'"),
             ("redis://h?pasword=secret", "'password'"), ("redis://h?bd=1", "'db'"), ("redis://h/1?db=2", "twice"),
