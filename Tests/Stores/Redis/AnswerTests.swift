@@ -24,6 +24,15 @@ import Testing
         #expect(throws: ReplyReader.ProtocolError.self) { try reader.read(.ok) }
     }
 
+    @Test("A write of a record counts only if the server confirms it")
+    func records() {
+        let write = Command.Operation.write(VersionedValue(version: 1, text: "a"), milliseconds: nil)
+        let replace = Command.Operation.replaceRecord("a", insteadOf: nil)
+        let replies: [Reply] = [.ok, .integer(1), .integer(0), .null, .error("OOM x")]
+        #expect(replies.filter { $0.vote(on: write) == .granted } == [.ok])
+        #expect(replies.filter { $0.vote(on: replace) == .granted } == [.integer(1)])
+    }
+
     @Test("The kind of an error follows from its first word")
     func errors() {
         let kinds: [String: NodeError.Kind] = [

@@ -40,6 +40,23 @@ import Testing
         #expect(sent(all.flatMap { $0 })[0].counts == [1, 1, 3, 1, 4, 6, 7, 1, 1, 1])
     }
 
+    @Test("The commands of other kinds of lock share no script", arguments: [Mode.shared, .permit(0, of: 2)])
+    func otherModes(mode: Mode) {
+        var all = commands(.extend(milliseconds: 9), 4)
+        for index in all.indices { all[index].mode = mode }
+        #expect(sent(all)[0].counts == [1, 1, 1, 1])
+    }
+
+    @Test("A reply with the wrong number of results grants nothing, and shifts no later answer", arguments: [2, 4])
+    func wrongCount(results: Int) throws {
+        var reader = AnswerReader()
+        reader.expect([3, 1].map { AnswerReader.Expectation(.verb(.extend(milliseconds: 9)), count: $0) })
+        var answers: [Answer] = []
+        try reader.read(.list(Array(repeating: .integer(1), count: results)), into: &answers)
+        #expect(answers.map(\.errorKind) == Array(repeating: .unknownScript, count: 3))
+        #expect(try reader.read(.integer(0)) == .missing)
+    }
+
     @Test("The bytes are those that hiredis makes of the same words")
     func bytes() {
         var formatter = CommandFormatter()
