@@ -1,4 +1,5 @@
 import Redlock
+import RedlockIO
 import RedlockPlatform
 import RedlockTestSupport
 import RedlockTesting
@@ -39,6 +40,24 @@ struct LeaderPauseTests {
         }
         leader.cancel()
         await #expect(throws: CancellationError.self) { try await leader.value }
+    }
+
+    @Test("has a random part of up to half its length")
+    func jitter() async throws {
+        let starts = Locked<[Duration]>([])
+        let leader = immediateTask {
+            try await PacedTask.run(on: .manual(clock.time), isolation: nil) {
+                try await redlock.lead("a", pause: .seconds(2)) { _ in
+                    starts.withLock { $0.append(.microseconds(clock.time.wallMicroseconds)) }
+                }
+            }
+        }
+        await clock.advance(by: .seconds(60))
+        leader.cancel()
+        await #expect(throws: CancellationError.self) { try await leader.value }
+        let pauses = starts.withLock { zip($0.dropFirst(), $0).map { $0 - $1 } }
+        #expect(pauses.allSatisfy((Duration.seconds(2) ... .seconds(3)).contains), "\(pauses)")
+        #expect(Set(pauses).count > 10)
     }
 
     @Test("ends at a shutdown")

@@ -157,6 +157,21 @@ struct LeadershipTests {
         await redlock.shutdown()
     }
 
+    @Test("the loss of another lock is an error of the body, and ends the campaign")
+    func otherLoss() async throws {
+        struct LedAgain: Error {}
+        let nodes = InMemoryNodes(1, clock: ManualClock())
+        let redlock = try Redlock(nodes: nodes)
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.lead("scheduler", pause: .zero) { term in
+                guard term.number == 1 else { throw LedAgain() }
+                try await redlock.withLock("other") { _ in nodes.takeAway("other") }
+            }
+        }
+        #expect(error?.code == .lost && error?.resource == "other")
+        await redlock.shutdown()
+    }
+
     @Test("a negative pause is an invalid argument")
     func negativePause() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(1))
