@@ -45,7 +45,7 @@ package struct NodeRecord: Hashable, Sendable, CustomStringConvertible {
 
     /// Reads the ``description``; nil for any other text, such as the `restored` that operators write.
     package init?(_ text: String) {
-        let words = text.split(separator: " ")
+        let words = text.utf8.split(separator: UInt8(ascii: " ")).map(Substring.init)
         guard words.count == 4, let id = UInt64(words[1], radix: 16), let cause = Cause(rawValue: String(words[2])),
             let milliseconds = Int64(words[3])
         else { return nil }

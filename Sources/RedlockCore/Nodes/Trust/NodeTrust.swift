@@ -118,6 +118,8 @@ struct NodeTrust: Sendable {
         let vote = answer.vote
         // The server confirms the release under its other name.
         if case .verb(.release) = operation { return alias.map { .failed(.sameServer(as: $0.first)) } ?? vote }
+        // The quarantine has not begun while the node refuses its record. The next probe begins it.
+        if let error = memory.writeError, content.command.isAcquire, vote.isOurs { return .failed(.errorReply(error)) }
         guard let failure = reasonNotToCount(content, sentAt: sentAt, at: context.now, policy: context.policy),
             vote.isOurs
         else {
