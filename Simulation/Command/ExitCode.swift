@@ -15,6 +15,6 @@ enum ExitCode: Int32 {
 
     init(_ violation: Violation) {
         let bug: ExitCode = violation.oracle.isLiveness ? .liveness : .safety
-        self = violation.violatedAssumption == nil ? bug : .inconclusive
+        self = violation.isBug ? bug : .inconclusive
     }
 }

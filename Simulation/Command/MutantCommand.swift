@@ -31,6 +31,12 @@ enum MutantCommand {
                 )
                 continue
             }
+            guard !kill.oracle.isSafety || MutantSearch(mutant, addsRestart: true).run(budget: budget).kill != nil
+            else {
+                survivors += 1
+                Console.say("\(Console.styled("SURVIVED", style: .bad)) \(mutant.name) after an unrelated restart")
+                continue
+            }
             Console.say("killed \(mutant.name) by \(kill.oracle.rawValue) at seed \(kill.seed)")
             if let folder = arguments.value("save"),
                 var shrinker = Shrinker(MutantSearch(mutant).schedule(kill.seed, isBroken: true))

@@ -17,7 +17,7 @@ enum RedlockSim {
         ],
         forMaintainers: [
             SweepCommand.sweep, ReplayCommand.replay, ReplayCommand.shrink, MutantCommand.subcommand,
-            ExploreCommand.subcommand, SweepCommand.determinism,
+            ExploreCommand.subcommand, SweepCommand.determinism, CoverageCommand.subcommand,
         ])
 
     static func jobs(_ arguments: Arguments) throws(UsageError) -> Int {

@@ -42,7 +42,7 @@ struct SweepReport {
 
     private var breaches: [String] {
         Assumption.allCases.flatMap { assumption in
-            let seeds = totals.inconclusive.filter { $0.violation.violatedAssumption?.assumption == assumption }
+            let seeds = totals.inconclusive.filter { $0.violation.excuse?.assumption == assumption }
                 .map(\.schedule.seed).sorted()
             return seeds.prefix(1).flatMap {
                 ["\(Format.count(seeds.count, "run")): \(assumption.breachDescription)", command(seed: $0)]
@@ -60,8 +60,8 @@ struct SweepReport {
         let milliseconds = max(1, elapsed.milliseconds)
         let summary = [
             "\(Format.count(totals.faults, "fault")), \(Format.count(totals.attempts, "attempt")), \(Format.count(totals.extensions, "renewal"))",
-            "\(Format.count(totals.grants, "grant")) (\(Format.grouped(totals.grantsWithinAssumptions)) while all assumptions held)",
-            "\(Format.count(totals.fencedGrants, "fencing token")) (\(Format.grouped(totals.fencedGrantsWithinAssumptions)) while all assumptions held)",
+            "\(Format.count(totals.grants, "grant")) (\(Format.grouped(totals.excusedGrants)) outside the guarantee)",
+            Format.count(totals.fencedGrants, "fencing token"),
             "\(Format.count(totals.losses, "lease")) lost (\(Format.grouped(totals.renewingLosses)) with automatic renewal)",
             "least margin of a run, in nodes: \(margins.joined(separator: ", "))",
             "\(Format.count(totals.events, "event")) in \(Format.decimal(milliseconds, per: 1_000)) s, "

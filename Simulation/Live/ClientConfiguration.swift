@@ -36,9 +36,9 @@ struct ClientConfiguration: Hashable, Sendable {
         lossMargin = options.lossMargin
         quarantine = options.quarantineTimes(of: client).request.count
         recovery = options.quarantineTimes(of: client).recovery.count
-        dataLossQuarantine = client < options.jobClients ? options.quarantineTimes(of: client).job.count : quarantine
+        dataLossQuarantine = options.runsJobs(client) ? options.quarantineTimes(of: client).job.count : quarantine
         fencing = client < options.fencedClients
-        quarantines = options.quarantineLength > 0
+        quarantines = options.toleratesAmnesia
         watchesClocks = options.watchesClocks
         fallbackDelay = options.fallbackDelay(of: client)
     }

@@ -86,6 +86,7 @@ extension Fault {
         switch kind {
         case .clientStop, .clientClockRate: "the boot clock cannot be changed for one process"
         case .nodeDeposed: "the proxies of a real run end the connections of an old primary"
+        case .dialsFail: "the proxies of a real run treat new and open connections alike"
         case .clientBreak: "the history of a real run does not say who deleted a key"
         case .nodeHandshake: "a real server's INFO cannot be falsified"
         case .nodeRestore: "a process cannot be restored from a snapshot"
@@ -112,7 +113,7 @@ extension SimulationOptions {
             clientSettings[index].quarantine = clientSettings[index].quarantine.map { $0 * factor }
         }
         if lossMargin > 0 { lossMargin *= factor }
-        if quarantine > 0 { quarantine *= factor }
+        quarantine *= factor
         recovery *= factor
         delay *= delays
         jitter *= delays

@@ -67,15 +67,15 @@ struct LiveReading {
         var checker = Checker(schedule, evidence: .probes, tracing: true)
         for record in reading.history where record.at <= moment(finish) { checker.take(record) }
         checker.finish(at: moment(finish))
-        return reading.verdict(of: checker)
+        return reading.verdict(of: &checker)
     }
 
-    private func verdict(of checker: Checker) -> LiveVerdict {
+    private func verdict(of checker: inout Checker) -> LiveVerdict {
         var verdict = verdict
         verdict.outcome.take(checker.findings)
         verdict.outcome.attempts = attemptNumbers.count
         verdict.outcome.duration = finish - start
-        verdict.trace = (trace + checker.trace).enumerated()
+        verdict.trace = (trace + checker.takeTrace()).enumerated()
             .sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }.map(\.element)
         return verdict
     }
@@ -118,14 +118,13 @@ struct LiveReading {
         case .attempt(let ownerID, let resource):
             let number = attemptNumbers[ownerID] ?? -1
             latestAttempts[record.client * options.resources + resource] = number
-            add(.attempt(number, client: record.client, resource: resource, ttl: options.ttl), at: record.at)
+            add(.attempt(client: record.client, names: [resource], mode: .exclusive, ttl: options.ttl), at: record.at)
         case .lateCommand: verdict.outcome.marks.insert(.setOnOldConnection)
         case .key(let node, let resource, let ownerID):
             let attempt = attemptNumbers[ownerID] ?? -1
-            let key =
-                ownerID.isEmpty
-                ? nil : HistoryRecord.Key(attempt: attempt, expiresAt: HistoryRecord.Key.unknown)
-            add(.key(node: node, resource: resource, key, .unseen), at: record.at)
+            let keys =
+                ownerID.isEmpty ? [] : [HistoryRecord.Key(attempt: attempt, expiresAt: HistoryRecord.Key.unknown)]
+            add(.keys(node: node, resource: resource, keys, lostBy: nil), at: record.at)
             trace.append(
                 TraceRecord(.key, at: at, node: node, resource: resource, attempt: attempt, value: moment(finish)))
         case .faultBegan(let index):
@@ -137,8 +136,6 @@ struct LiveReading {
             trace.append(
                 TraceRecord(.faultEnd, at: at, value: Int64(index), text: schedule.faults[index].sentence))
         case .node(let node, let text): trace.append(TraceRecord(.node, at: at, node: node, text: text))
-        case .breach(let name):
-            if let assumption = Assumption(rawValue: name) { add(.broke(assumption), at: record.at) }
         case .clockSet(let node, let amount):
             nodeClocks[node].jump(by: amount, at: at)
             add(.nodeClock(node, nodeClocks[node], step: amount), at: record.at)
@@ -149,20 +146,28 @@ struct LiveReading {
             skews[client] = skew
             add(
                 .clientClock(client, clock: Clock(reading: 0), wall: Clock(reading: wall + skew)), at: record.at)
-        case .keysLost(let node, let isSeen): add(.keysLost(node: node, isSeen ? .restart : .unseen), at: record.at)
+        case .keysLost(let node, let isSeen): add(.dataLost(node: node, isSeen ? .restart : .unseen), at: record.at)
         case .countersLost(let node):
             for resource in 0..<options.resources {
                 add(.counterLost(node: node, resource: resource, nil), at: record.at)
             }
         case .promoted(let node): add(.nodeIsReplica(node, false), at: record.at)
         case .strangeExpiry(let node, let resource, let left):
-            add(.strangeExpiry(node: node, resource: resource, milliseconds: left), at: record.at)
+            let expiry = left < 0 ? "has no expiry" : "ends in \(left) ms, later than the library sets it"
+            add(
+                .failure(.orphanKey, "the key of lock \(Format.letter(resource)) on \(node: node) \(expiry)"),
+                at: record.at)
         case .keyLeft(let node, let resource, let left):
-            add(.keyLeft(node: node, resource: resource, milliseconds: left), at: record.at)
+            let key = "the key of lock \(Format.letter(resource)) on \(node: node)"
+            add(.failure(.orphanKey, "\(key) has outlived every TTL (PTTL \(left))"), at: record.at)
         // No lock can be granted on a machine that keeps the nodes from answering in time.
         case .starved(_, let stall) where stall > options.nodeTimeout: verdict.isProgressChecked = false
-        case .starved(let resources, _): add(.starved(resources), at: record.at)
-        case .unanswered: add(.unanswered(client: record.client), at: record.at)
+        case .starved(let resources, _):
+            add(.failure(.liveness, "these locks were not granted after the last fault: \(resources)"), at: record.at)
+        case .unanswered:
+            add(
+                .failure(.answers, "\(client: record.client) could not exit, because a request was never answered"),
+                at: record.at)
         }
     }
 
@@ -207,7 +212,7 @@ struct LiveReading {
         case .atRisk: verdict.outcome.marks.insert(.atRisk)
         case .recovered: verdict.outcome.marks.insert(.recovered)
         case .repaired: verdict.outcome.marks.insert(.repaired)
-        case .noProgress: add(.noProgress("\(client: client): \(report.text)"), at: report.at)
+        case .noProgress: add(.failure(.progress, "\(client: client): \(report.text)"), at: report.at)
         case .released: add(.released(caller: caller), at: report.at)
         }
         let text = [report.kind.rawValue, report.text].filter { !$0.isEmpty }.joined(separator: ": ")

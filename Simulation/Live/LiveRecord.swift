@@ -16,7 +16,6 @@ struct LiveRecord: Sendable {
         /// Something happened to a node. For the trace only.
         case node(Int, String)
         /// An assumption broke in a way that no other record shows.
-        case breach(String)
         /// A node's wall clock was set by this amount, in nanoseconds.
         case clockSet(node: Int, by: Int64)
         /// A node's clock runs at this rate, in parts per billion off true time.

@@ -129,7 +129,7 @@ extension LiveRun {
         case .nodeClockJump, .nodeClockStrobe: jump(node, by: fault.amount)
         case .nodeClockRate: setRate(of: node, to: fault.amount)
         case .nodeFlush:
-            recordKeyLoss(of: node, isSeen: false)
+            recordKeyLoss(of: node, isSeen: options.store(ofNode: node) == .redis)
             recordCounterLoss(of: node)
             nodes[node].flush()
         case .nodeEvict:

@@ -219,13 +219,13 @@ package final class LiveRun {
         setup.progress("\(Format.decimal((now - start) / 1_000_000, per: 1_000)) s: \(tally.words)")
     }
 
-    /// Records a breach if the wall clock of this machine was set, because the nodes' clocks change with it. Slewing is
+    /// Records that the wall clock of this machine was set, because the nodes' clocks change with it. Slewing is
     /// too slow to matter.
     private func checkWallClock() {
         let moved = MachineClock.wallOffset() - wallOffset
         wallOffset += moved
         guard abs(moved) > Self.allowedStep else { return }
-        breach(.clockSteps)
+        for node in nodes.indices { history.add(LiveRecord(.clockSet(node: node, by: moved), at: MachineClock.now())) }
     }
 
     /// Ends the run because a fault could not be injected. Its result would mean nothing.
@@ -233,7 +233,4 @@ package final class LiveRun {
         failure.withLock { if $0 == nil { $0 = LiveError("\(error)") } }
     }
 
-    func breach(_ assumption: Assumption) {
-        history.add(LiveRecord(.breach(assumption.rawValue), at: MachineClock.now()))
-    }
 }

@@ -8,7 +8,7 @@ extension SimulationOptions {
         options.clients = 50
         options.fencedClients = 50
         options.resources = 20
-        options.ttl = milliseconds(2_000)
+        options.shortenTimes()
         options.nodeTimeout = milliseconds(100)
         options.retryDelay = milliseconds(100)
         options.retryJitter = milliseconds(100)

@@ -1,4 +1,4 @@
-internal import RedlockCore
+package import RedlockCore
 internal import RedlockJSON
 
 // A record is stored as JSON, so that an operator can read it with the store's own client.
@@ -13,7 +13,7 @@ extension JobRecord {
     }
 
     /// Nil if the value is no record.
-    init?(_ value: VersionedValue) {
+    package init?(_ value: VersionedValue) {
         guard value.version > 0, let json = try? JSON(parsing: value.text), case .object = json else { return nil }
         self.init()
         version = value.version

@@ -1,4 +1,4 @@
-internal import RedlockCore
+package import RedlockCore
 
 /// The versioned values of one server. Times are milliseconds of its wall clock.
 package struct StoredValues: Equatable, Sendable {
@@ -10,6 +10,9 @@ package struct StoredValues: Equatable, Sendable {
     }
 
     private var entries: [[UInt8]: Entry] = [:]
+
+    /// The value under the key, even if it has expired.
+    package subscript(key: [UInt8]) -> VersionedValue? { entries[key]?.value }
 
     func read(_ key: [UInt8], at wall: Int64) -> KeyReport {
         guard let entry = entries[key], entry.isLive(at: wall) else { return KeyReport() }

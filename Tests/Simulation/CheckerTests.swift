@@ -27,23 +27,26 @@ struct CheckerTests {
         case .overlap: pair { $0.twoHolders(second: $1 ? 2_077 : 2_078) }
         case .quarantine:
             pair { story, isBroken in
-                story.meet(0, 0, run: "a", record: "a 1 empty 0", at: 50)
-                story.meet(0, 0, run: "a", at: 60)
-                story.hold(0, at: isBroken ? 4_000 : 4_700, until: 5_900)
+                story.restart(0, at: 50)
+                story.meet(0, 0, run: "a", at: 1_000)
+                story.hold(0, at: isBroken ? 3_999 : 4_000, until: 5_900, on: [0, 1, 2])
+                story.restart(1, at: 50)
+                story.meet(1, 1, run: "b", at: 60)
             }
-        case .retention, .recovery: preconditionFailure("its mutants show it")
+        case .validity: pair { $0.hold(0, at: 100, until: $1 ? 2_079 : 2_078) }
+        case .retention, .clockGain: preconditionFailure("its mutants show it")
         case .quorumMargin:
             pair { story, isBroken in
-                story.hold(0, at: 100, until: 2_080)
+                story.hold(0, at: 100, until: 2_078)
                 for node in 0..<(isBroken ? 2 : 1) {
-                    story.add(.key(node: node, resource: 0, nil, .restart), at: 1_000)
+                    story.loseKey(on: node, at: 1_000, by: nil)
                 }
             }
         case .staleWrite:
             pair { story, isBroken in
-                let first = story.hold(0, at: 100, until: 2_080)
+                let first = story.hold(0, at: 100, until: 2_078)
                 story.giveBack(0, first, at: 200)
-                story.hold(1, at: 300, until: 2_280)
+                story.hold(1, at: 300, until: 2_278)
                 story.write(of: 0, at: isBroken ? 400 : 250)
             }
         case .fencingOrder: pair { $0.tokens(5, $1 ? 4 : 6) }
@@ -52,7 +55,7 @@ struct CheckerTests {
             pair { story, isBroken in
                 story.ask(1, at: 90)
                 let late = story.attempt(1, at: 90, on: [])
-                let first = story.hold(0, at: 100, until: 2_080, token: 5)
+                let first = story.hold(0, at: 100, until: 2_078, token: 5)
                 story.giveBack(0, first, at: 200)
                 story.arrive(late, 1, at: 290)
                 story.grant(1, late, at: 300, until: 400, token: isBroken ? 4 : 6)
@@ -66,7 +69,7 @@ struct CheckerTests {
             }
         case .ownership:
             pair { story, isBroken in
-                let first = story.hold(0, at: 100, until: 2_080)
+                let first = story.hold(0, at: 100, until: 2_078)
                 story.ask(1, at: 150)
                 let second = story.attempt(1, at: 150, on: [])
                 story.add(.refused(caller: 1, attempts: 1), at: 160)
@@ -78,13 +81,13 @@ struct CheckerTests {
             }
         case .repair:
             pair { story, isBroken in
-                let attempt = story.hold(0, at: 100, until: 2_080, on: [0, 1])
+                let attempt = story.hold(0, at: 100, until: 2_078, on: [0, 1])
                 if isBroken { story.giveBack(0, attempt, at: 150) }
                 story.add(.sent(.verb(.repair(milliseconds: 1_000)), attempt: attempt, client: 0, node: 2), at: 200)
             }
         case .ownerIDReuse:
             pair { story, isBroken in
-                let attempt = story.hold(0, at: 100, until: 2_080)
+                let attempt = story.hold(0, at: 100, until: 2_078)
                 if isBroken { story.giveBack(0, attempt, at: 150) }
                 story.add(.sent(.verb(.acquire(milliseconds: 2_000)), attempt: attempt, client: 0, node: 2), at: 200)
             }
@@ -96,24 +99,25 @@ struct CheckerTests {
             }
         case .answers:
             pair { story, isBroken in
-                let attempt = story.hold(0, at: 100, until: 2_080)
+                let attempt = story.hold(0, at: 100, until: 2_078)
                 story.giveBack(0, attempt, at: 150)
                 if isBroken { story.add(.refused(caller: 0, attempts: 1), at: 200) }
             }
         case .durations:
             pair { story, isBroken in
-                let attempt = story.hold(0, at: 100, until: 2_080)
+                let attempt = story.hold(0, at: 100, until: 2_078)
                 story.giveBack(0, attempt, at: 150)
                 story.add(.toldOfHold(caller: 0, .milliseconds(isBroken ? 52 : 51)), at: 150)
             }
-        case .falseAlarm:
+        case .recovery:
             pair { story, isBroken in
                 story.jump(isBroken ? 1 : 0, by: 10_000, at: 200)
                 story.add(.suspected(client: 0, node: 0), at: 300)
             }
-        case .clockWatch:
+        case .lossNotice:
             pair { story, isBroken in
-                story.hold(0, at: 100, until: 2_080)
+                story.schedule.options.quarantine = 0
+                story.hold(0, at: 100, until: 2_078)
                 for node in 0..<(isBroken ? 2 : 1) { story.jump(node, by: 10_000, at: 200) }
             }
         case .limits:
@@ -132,24 +136,11 @@ struct CheckerTests {
         case .liveness, .lostWakeUp:
             pair(end: 60_000) { story, isBroken in
                 story.ask(0, at: 100)
-                if !isBroken { story.grant(0, story.attempt(0, at: 110), at: 111, until: 2_080) }
-            }
-        case .livelock:
-            pair(end: 60_000) { story, isBroken in
-                story.ask(0, at: 100)
-                var attempt: Int32 = 0
-                for count in 0..<30 as Range<Int64> {
-                    attempt = story.attempt(
-                        0, at: 110 + count * (isBroken ? 1_000 : 10), on: isBroken ? [] : count < 29 ? [0] : [0, 1, 2])
-                    for node in 0..<1 where !isBroken && count < 29 {
-                        story.release(0, attempt, node, at: 112 + count * 10)
-                    }
-                }
-                if !isBroken { story.grant(0, attempt, at: 405, until: 2_000) }
+                if !isBroken { story.grant(0, story.attempt(0, at: 110), at: 111, until: 2_078) }
             }
         case .polling:
             pair { story, isBroken in
-                let first = story.hold(0, at: 100, until: 2_080)
+                let first = story.hold(0, at: 100, until: 2_078)
                 story.ask(1, at: 110)
                 for count in 0..<(isBroken ? 200 : 3) as Range<Int64> { story.attempt(1, at: 120 + count, on: []) }
                 story.add(.refused(caller: 1, attempts: 1), at: 350)
@@ -160,7 +151,7 @@ struct CheckerTests {
                 story.ask(0, at: 100)
                 story.ask(1, at: 110)
                 let attempt = story.attempt(0, at: 120)
-                story.grant(isBroken ? 1 : 0, attempt, at: 121, until: 2_080)
+                story.grant(isBroken ? 1 : 0, attempt, at: 121, until: 2_078)
                 story.add(.refused(caller: isBroken ? 0 : 1, attempts: 0), at: 130)
             }
         case .minimumHold:
@@ -168,32 +159,18 @@ struct CheckerTests {
                 story.schedule.options.uses = [.kept]
                 story.ask(0, at: 100, atLeast: 5_000)
                 let attempt = story.attempt(0, at: 100)
-                story.grant(0, attempt, at: 100, until: 2_080)
+                story.grant(0, attempt, at: 100, until: 2_078)
                 story.add(.work(caller: 0, .began), at: 110)
+                story.command(.verb(.release(keeping: .lock(milliseconds: 5_000))), .left, attempt, 0, 1, at: 200)
                 story.giveBack(0, attempt, at: 200)
                 story.hold(1, at: isBroken ? 4_000 : 5_200, until: isBroken ? 6_000 : 7_000)
-            }
-        case .work:
-            pair { story, isBroken in
-                story.schedule.options.uses = [.kept]
-                let attempt = story.hold(0, at: 100, until: 2_080)
-                if !isBroken { story.add(.work(caller: 0, .began), at: 110) }
-                story.command(.verb(.release(keeping: .lock(milliseconds: 5_000))), .left, attempt, 0, 1, at: 201)
             }
         case .permits:
             pair { story, isBroken in
                 story.schedule.options.uses = [.permits]
-                story.hold(0, at: 100, until: 2_080)
-                story.hold(1, at: 110, until: 2_090)
-                if isBroken { story.hold(0, at: 120, until: 2_100) }
-            }
-        case .allOrNone:
-            pair { story, isBroken in
-                story.schedule.options.uses = [.several]
-                let attempt = story.hold(0, at: 100, until: 2_080)
-                if isBroken {
-                    story.command(.verb(.acquire(milliseconds: 2_000, .contended)), .partlySet, attempt, 0, 1, at: 110)
-                }
+                story.hold(0, at: 100, until: 2_078)
+                story.schedule.options.permits = 1
+                if isBroken { story.hold(1, at: 110, until: 2_088) }
             }
         case .overtaking:
             pair { story, isBroken in
@@ -229,7 +206,7 @@ struct CheckerTests {
         case .once:
             pair { story, isBroken in
                 story.schedule.options.uses = [.kept]
-                story.hold(0, at: 100, until: 2_080)
+                story.hold(0, at: 100, until: 2_078)
                 story.add(.work(caller: 0, .beganRun(1)), at: 110)
                 story.add(.work(caller: 0, .storedSuccess(run: 1)), at: 190)
                 story.add(.releasing(caller: 0), at: 200)
@@ -240,79 +217,44 @@ struct CheckerTests {
         case .load:
             pair { story, isBroken in
                 story.schedule.options.hasCapacity = true
-                let attempt = story.hold(0, at: 100, until: 2_080)
+                let attempt = story.hold(0, at: 100, until: 2_078)
                 if isBroken {
                     story.add(.lost(caller: 0, byMaximumHold: false, validUntil: HistoryStory.instant(2_080)), at: 140)
                 }
                 story.giveBack(0, attempt, at: 150)
             }
-        case .progress: pair { if $1 { $0.add(.noProgress("client 0 is due again and again"), at: 100) } }
-        case .canary: pair { if $1 { $0.add(.canary, at: 100) } }
+        case .progress: pair { if $1 { $0.add(.failure(.progress, "client 0 is due again and again"), at: 100) } }
+        case .canary: pair { if $1 { $0.add(.failure(.canary, ""), at: 100) } }
         }
     }
 
     @Test(
         "a history that breaks a promise is violated, and one that keeps it is held",
-        arguments: Oracle.allCases.filter { $0 != .retention && $0 != .recovery })
+        arguments: Oracle.allCases.filter { $0 != .retention && $0 != .clockGain })
     func oracle(_ oracle: Oracle) {
         let stories = Self.stories(of: oracle)
         let broken = stories.broken.findings(at: stories.end)
         let violation = broken.violations.first { $0.oracle == oracle }
         #expect(violation != nil, "\(broken.violations)")
-        #expect(violation?.violatedAssumption == nil)
+        #expect(violation?.excuse == nil)
         let kept = stories.kept.findings(at: stories.end)
-        #expect(kept.verdict == .held || oracle == .clockWatch, "\(kept.violations)")
+        #expect(kept.verdict == .held, "\(kept.violations)")
         #expect(!kept.violations.contains { $0.oracle == oracle })
         #expect(oracle == .canary || kept.checked[oracle.index] > 0, "it had nothing to check")
     }
 
-    // MARK: Violated assumptions
+    // MARK: Excuses
 
-    @Test("a broken assumption explains violations only while its consequences last")
-    func violatedAssumption() {
-        func overlap(breachAt moment: Int64) -> Violation? {
-            var story = HistoryStory()
-            story.add(.broke(.clockSteps), at: moment)
-            story.twoHolders(second: 20_000, first: 19_000)
-            return story.findings(at: 60_000).violations.first { $0.oracle == .overlap }
-        }
-        #expect(overlap(breachAt: 18_000)?.violatedAssumption?.assumption == .clockSteps)
-        #expect(overlap(breachAt: 20_001) != nil)
-        #expect(overlap(breachAt: 20_001)?.violatedAssumption == nil, "it was broken later")
-        // One hold, three TTLs and a second.
-        #expect(overlap(breachAt: 10_999)?.violatedAssumption == nil, "its consequences are over")
-        #expect(overlap(breachAt: 11_000)?.violatedAssumption != nil)
-    }
-
-    @Test("a broken assumption explains only the violations that it can cause")
-    func wrongViolatedAssumption() {
+    @Test("an excused violation does not hide a later bug")
+    func excusedThenBug() {
         var story = HistoryStory()
-        story.add(.broke(.promptWrites), at: 90)
-        story.twoHolders(second: 1_000)
-        #expect(story.findings().verdict == .violated)
-    }
-
-    @Test("in a script, the longest TTL that a step asks for makes a violated assumption last longer")
-    func violatedAssumptionOfLongLease() {
-        var story = HistoryStory()
-        story.schedule.options.scripted = true
-        story.add(.broke(.clockSteps), at: 90)
-        story.twoHolders(second: 20_000, first: 19_000)
-        #expect(story.findings(at: 60_000).verdict == .violated)
-        story.schedule.then(.extend, worker: 0, at: 100, ttl: 10_000)
-        #expect(story.findings(at: 60_000).verdict == .inconclusive)
-    }
-
-    @Test("an explained violation does not hide a later one without a violated assumption", arguments: [false, true])
-    func explainedThenUnexplained(isScripted: Bool) {
-        var story = HistoryStory()
-        story.schedule.options.scripted = isScripted
-        story.add(.broke(.clockSteps), at: 90)
-        story.twoHolders(second: 1_000)
-        story.twoHolders(second: 31_000, first: 30_000)
-        let overlaps = story.findings(at: 60_000).violations.filter { $0.oracle == .overlap }
-        #expect(overlaps.map { $0.violatedAssumption == nil } == [false, true])
-        #expect(story.findings(at: 60_000).verdict == .violated)
+        story.hold(0, at: 100, until: 2_078)
+        for node in 0..<3 { story.loseKey(on: node, at: 500, by: .unseen) }
+        story.hold(1, at: 1_000, until: 1_100)
+        story.twoHolders(second: 4_000, first: 3_000)
+        #expect(
+            story.findings().violations.filter { $0.oracle == .overlap }.map(\.excuse?.assumption) == [.memory, nil])
+        #expect(story.findings().excusedGrants == [0])
     }
 
     /// Grants a token of 5, lets node 0 lose numbers of a resource, and then grants more tokens.
@@ -320,7 +262,7 @@ struct CheckerTests {
         var story = HistoryStory()
         story.schedule.options.fencedClients = 2
         story.schedule.options.resources = 2
-        story.giveBack(0, story.hold(0, at: 100, until: 2_080, token: 5), at: 200)
+        story.giveBack(0, story.hold(0, at: 100, until: 2_078, token: 5), at: 200)
         story.add(.counterLost(node: 0, resource: resource, 5), at: 250)
         for (index, token) in tokens.enumerated() {
             let time = 300 + 100 * Int64(index)
@@ -335,11 +277,10 @@ struct CheckerTests {
 
     @Test("a lost fencing counter explains a lower token until a higher one is granted")
     func lostNumber() {
-        #expect(Self.loseNumber(then: 4).violations.map(\.violatedAssumption?.assumption) == [.fencingCounters])
+        #expect(Self.loseNumber(then: 4).violations.map(\.excuse?.assumption) == [.fencingCounters])
         #expect(Self.loseNumber(then: 4, 6, 7).verdict == .inconclusive)
         #expect(Self.loseNumber(then: 6, 5).verdict == .violated, "no node has lost 6")
         #expect(Self.loseNumber(then: 3, 2).verdict == .violated, "no node has lost 3")
-        #expect(Self.loseNumber(then: 4, 6, 7).fencedGrantsWithinAssumptions == 2, "the first grant and the last")
     }
 
     @Test("a lost fencing counter explains nothing on another resource, or if the client's clock was ahead of it")
@@ -347,127 +288,85 @@ struct CheckerTests {
         #expect(Self.loseNumber(of: 1, then: 4).verdict == .violated)
         #expect(Self.loseNumber(then: 4, clock: 5).verdict == .inconclusive)
         #expect(Self.loseNumber(then: 4, clock: 6).verdict == .violated)
-        #expect(Self.loseNumber(then: 7, clock: 6).fencedGrantsWithinAssumptions == 2)
-    }
-
-    @Test("tokens out of order and late writes are explained by the faults that led to them")
-    func stories() {
-        let order = Self.loseNumber(then: 4).violations.first?.message
-        #expect(order?.hasPrefix("node 1 forgot the token 5: client 2 asked at") == true, "\(order ?? "")")
-        var story = HistoryStory()
-        story.schedule.faults = [Fault(.clientPause, at: 0, clients: [0], for: 1)]
-        let first = story.hold(0, at: 100, until: 2_080)
-        story.add(.faultBegan(0), at: 150)
-        story.add(.faultEnded(0), at: 2_200)
-        story.giveBack(0, first, at: 2_210)
-        story.hold(1, at: 2_220, until: 4_200)
-        story.add(.writeSent(grant: 0, plannedAt: HistoryStory.time(160), isHeldUp: false), at: 2_230)
-        story.add(
-            .writeArrived(grant: 0, checkedAt: HistoryStory.time(140), isAccepted: true), at: 2_231)
-        let late = story.findings().violations.first { $0.oracle == .staleWrite }?.message
-        #expect(
-            late?.hasSuffix("client 1 had checked its lease at 0.14 s, and then was paused")
-                == true,
-            "\(late ?? "")")
     }
 
     @Test("a clock that jumps explains a lost margin only if the keys that it took make the difference")
     func shortKeys() {
         var story = HistoryStory()
-        let attempt = story.hold(0, at: 100, until: 2_080)
+        let attempt = story.hold(0, at: 100, until: 2_078)
         story.jump(2, by: 10_000, at: 200)
         var explained = story
         explained.jump(1, by: 10_000, at: 500)
         let margin = explained.findings(at: 600).violations.first { $0.oracle == .quorumMargin }
-        #expect(margin?.violatedAssumption?.assumption == .clockSteps)
+        #expect(margin?.excuse?.assumption == .clockSteps)
         for node in 0..<2 { story.release(0, attempt, node, at: 500) }
         let violations = story.findings(at: 600).violations.filter { $0.oracle == .quorumMargin }
-        #expect(violations.contains { $0.violatedAssumption == nil }, "the holder has released a quorum itself")
+        #expect(violations.contains { $0.excuse == nil }, "the holder has released a quorum itself")
     }
 
     @Test("a clock that jumps does not explain an overlap of leases whose keys it has not touched")
     func untouchedOverlap() {
         var story = HistoryStory()
         story.jump(0, by: 1, at: 50)
-        story.add(.broke(.clockSteps), at: 50)
         story.hold(0, at: 100, until: 3_000)
         story.hold(1, at: 2_500, until: 2_600)
         #expect(
-            story.findings(at: 2_700).violations.first { $0.oracle == .overlap }.map { $0.violatedAssumption == nil }
+            story.findings(at: 2_700).violations.first { $0.oracle == .overlap }.map { $0.excuse == nil }
                 == true)
     }
 
-    @Test(
-        "a grant counts as checked without a violated assumption unless a broken assumption has shortened one of its keys"
-    )
-    func shares() {
-        var story = HistoryStory()
-        story.giveBack(0, story.hold(0, at: 100, until: 2_080), at: 200)
-        let second = story.hold(1, at: 300, until: 2_280, on: [0, 1, 2])
-        story.jump(0, by: 10_000, at: 350)
-        story.giveBack(1, second, at: 400)
-        story.hold(0, at: 500, until: 2_480, on: [1, 2])
-        #expect(story.findings(at: 60_000).grantsWithinAssumptions == 2)
-    }
+    // MARK: Restarts
 
-    // MARK: What clients may know
-
-    /// Client 0 holds with nodes 0 and 1. Node 1 restarts without its keys. Client 1 meets the new run and asks it.
-    private func forgetful(knewServer: Bool) -> Findings {
+    /// With a quarantine of 1 s, all nodes lose the key of client 0 at 0.2 s. Client 1 notices at 0.5 s, and is granted the lock.
+    private func overlapAfterRestart(at time: Int64, during fault: Fault?) throws -> Violation {
         var story = HistoryStory()
-        story.hold(0, at: 100, until: 2_078, on: [0, 1])
-        story.restart(1, at: 200, run: "run 1 again")
-        if !knewServer {
-            story.add(.clientEnded(1, "crashed"), at: 205)
-            story.add(.clientBegan(1, clock: Clock(reading: 0), wall: Clock(reading: 0)), at: 206)
-            for node in [0, 2] { story.meet(1, node, run: "run \(node)", at: 207) }
+        story.schedule.options.quarantine = HistoryStory.time(1_000)
+        story.schedule.options.connectTimeout = HistoryStory.time(100)
+        story.schedule.faults = fault.map { [$0] } ?? []
+        story.hold(0, at: 100, until: 2_078)
+        for node in 0..<3 {
+            story.restart(node, at: 200)
+            story.meet(1, node, run: "new", at: 500)
         }
-        story.meet(1, 1, run: "run 1 again", at: 300)
-        story.ask(1, at: 310)
-        let attempt = story.attempt(1, at: 310, on: [1, 2])
-        story.grant(1, attempt, at: 320, until: 2_280)
-        return story.findings()
+        story.hold(1, at: time, until: time + 100)
+        return try #require(story.findings().violations.first { $0.oracle == .overlap })
     }
 
-    @Test(
-        "a restart excuses no second holder, whether or not the client knew the old server", arguments: [false, true])
-    func forgetfulClient(knewServer: Bool) {
-        #expect(forgetful(knewServer: knewServer).verdict == .violated)
+    private func pause(of client: Int, for milliseconds: Int64 = 2_000) -> Fault {
+        Fault(.clientPause, at: HistoryStory.time(150), clients: [client], for: HistoryStory.time(milliseconds))
     }
 
-    @Test("a node that forgot a lock and is quarantined by all clients lowers the margin only if a client asks it")
-    func inQuarantine() {
-        func margin(isAsked: Bool) -> Int? {
-            var story = HistoryStory()
-            story.hold(0, at: 100, until: 1_900, on: [0, 1])
-            story.restart(1, at: 200, run: "run 1 again")
-            for client in 0..<2 { story.meet(client, 1, run: "run 1 again", at: 250) }
-            if isAsked {
-                story.ask(1, at: 300)
-                story.attempt(1, at: 300, on: [])
-                story.add(.refused(caller: 1, attempts: 1), at: 310)
+    @Test("a restart excuses a second holder only after the quarantine, which begins when a client notices")
+    func quarantineFromNotice() throws {
+        #expect(try overlapAfterRestart(at: 1_499, during: pause(of: 0)).isBug)
+        let excuse = try #require(try overlapAfterRestart(at: 1_500, during: pause(of: 0)).excuse)
+        #expect(excuse.assumption == .reclaim)
+        for evidence in ["node 3 lost the key of client 1", "quarantine ended at 1.5 s", "client 1 paused for 2 s"] {
+            #expect(excuse.evidence.contains(evidence))
+        }
+    }
+
+    @Test("a restart excuses nothing if the holder could have restored its keys")
+    func holderCouldReclaim() throws {
+        for fault in [nil, pause(of: 1), pause(of: 0, for: 100)] {
+            #expect(try overlapAfterRestart(at: 1_500, during: fault).isBug)
+        }
+    }
+
+    @Test("a run may be repeated only if a quorum lacks its record", arguments: [1, 2], [false, true])
+    func lostRecord(losers: Int, isWrittenBack: Bool) throws {
+        var story = Self.stories(of: .once).broken
+        func store(_ progress: HistoryRecord.RunProgress, on nodes: Int, at time: Int64) {
+            for node in 0..<nodes {
+                story.add(
+                    .runRecord(node: node, resource: 0, run: 1, progress, isLoss: progress != .succeeded), at: time)
             }
-            return story.findings().leastMargin
         }
-        #expect(margin(isAsked: false) == 1)
-        #expect(margin(isAsked: true) == 0)
-    }
-
-    // MARK: Deadlines during faults
-
-    @Test("the deadline to notice a clock jump moves for a fault of the holder, not of another client")
-    func guardDuringFaults() {
-        func oracle(faultOf client: Int, end: Int64) -> Bool {
-            var story = HistoryStory()
-            story.schedule.faults = [Fault(.clientPause, at: 0, clients: [client], for: 1)]
-            story.hold(0, at: 100, until: 2_080)
-            for node in 0..<2 { story.jump(node, by: 10_000, at: 200) }
-            story.add(.faultBegan(0), at: 700)
-            story.add(.faultEnded(0), at: 720)
-            return story.findings(at: end).violations.contains { $0.oracle == .clockWatch }
-        }
-        #expect(oracle(faultOf: 1, end: 1_400))
-        #expect(!oracle(faultOf: 0, end: 1_400))
+        store(.succeeded, on: 3, at: 180)
+        store(.attempts(0), on: losers, at: 1_000)
+        if isWrittenBack { store(.succeeded, on: 3, at: 2_000) }
+        let violation = try #require(story.findings().violations.first { $0.oracle == .once })
+        #expect(violation.excuse?.assumption == (losers == 2 && !isWrittenBack ? .jobRecords : nil))
     }
 }
 
@@ -484,9 +383,9 @@ extension HistoryStory {
 
     /// Two grants, one after the other, with these tokens.
     fileprivate mutating func tokens(_ first: Int64, _ second: Int64) {
-        let attempt = hold(0, at: 100, until: 2_080, token: first)
+        let attempt = hold(0, at: 100, until: 2_078, token: first)
         giveBack(0, attempt, at: 200)
-        let next = hold(1, at: 300, until: 2_280, token: second)
+        let next = hold(1, at: 300, until: 2_278, token: second)
         giveBack(1, next, at: 340)
     }
 

@@ -33,22 +33,30 @@ struct FidelityTests {
         #expect(faults.contains { $0.kind == .nodeHandshake })
     }
 
-    @Test("client settings are drawn, and only forgetful profiles draw a short quarantine")
+    @Test(
+        "at least half of the seeds have the default settings, with requests, jobs and restarts",
+        arguments: Profile.allCases)
+    func defaults(profile: Profile) {
+        let runs = (100..<120).map { FaultSchedule(random: $0, profile: profile) }.filter(\.options.hasDefaultSettings)
+        #expect(runs.count >= 10)
+        #expect(
+            runs.contains {
+                (1..<$0.options.clients).contains($0.options.jobClients) && $0.faults.contains(where: \.kind.stopsNode)
+            })
+    }
+
+    @Test("client settings are drawn")
     func settings() {
         var drawn = 0
-        var short = 0
         for seed in Self.seeds {
             let tolerated = FaultSchedule(random: seed, profile: .tolerated).options
             drawn += tolerated.clientSettings.isEmpty ? 0 : 1
-            #expect(tolerated.quarantine <= 0, "seed \(seed)")
             for client in 0..<tolerated.clients {
                 #expect(tolerated.ttl(of: client) <= tolerated.ttl)
                 #expect(tolerated.drift(of: client) >= tolerated.driftPartsPerMillion)
             }
-            short += FaultSchedule(random: seed, profile: .amnesia).options.quarantine > 0 ? 1 : 0
         }
-        #expect(drawn > 80)
-        #expect(short > 5)
+        #expect(drawn > 30)
     }
 
     @Test("maximum holds, maximum attempts, other extensions and bodies are drawn, and take effect")

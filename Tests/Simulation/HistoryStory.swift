@@ -10,12 +10,13 @@ struct HistoryStory {
     private var keys: [HistoryRecord.Key?] = [nil, nil, nil]
 
     init(workersPerClient: Int = 1) {
+        schedule.options.shortenTimes()
         schedule.options.nodes = 3
         schedule.options.clients = 2
         schedule.options.workersPerClient = workersPerClient
         for node in 0..<3 {
             add(.nodeClock(node, Clock(reading: 0), step: 0), at: 0)
-            add(.nodeServes(node, run: "run \(node)"), at: 0)
+            add(.nodeServes(node), at: 0)
         }
         for client in 0..<2 {
             add(.clientBegan(client, clock: Clock(reading: 0), wall: Clock(reading: 0)), at: 0)
@@ -36,6 +37,7 @@ struct HistoryStory {
         _ client: Int, _ node: Int, run: String, record: String? = nil, at milliseconds: Int64
     ) {
         let facts = NodeFacts(name: run, incarnation: run, clock: .zero, record: record)
+        add(.identified(node: node, to: client, facts), at: milliseconds)
         add(.met(client: client, node: node, .server(facts), connection: connection(client, node)), at: milliseconds)
     }
 
@@ -87,7 +89,7 @@ struct HistoryStory {
     mutating func attempt(_ client: Int, at milliseconds: Int64, on nodes: [Int] = [0, 1, 2]) -> Int32 {
         let attempt = attempts
         attempts += 1
-        add(.attempt(attempt, client: client, resource: 0, ttl: Self.time(2_000)), at: milliseconds)
+        add(.attempt(client: client, names: [0], mode: .exclusive, ttl: Self.time(2_000)), at: milliseconds)
         arrive(attempt, client, at: milliseconds, on: nodes)
         return attempt
     }
@@ -119,10 +121,11 @@ struct HistoryStory {
         at milliseconds: Int64
     ) {
         add(.sent(operation, attempt: attempt, client: client, node: node), at: milliseconds)
-        add(
-            .executed(
-                operation, effect, attempt: attempt, client: client, node: node, resource: 0,
-                connection: connection(client, node), key: keys[node]), at: milliseconds)
+        let execution = HistoryRecord.Execution(
+            operation: operation, effect: effect, isGranted: effect != .none, attempt: attempt, client: client,
+            node: node, connection: connection(client, node))
+        add(.executed(execution), at: milliseconds)
+        add(.keys(node: node, resource: 0, keys[node].map { [$0] } ?? [], lostBy: nil), at: milliseconds)
         add(.replied(client: client, node: node, count: 1), at: milliseconds)
     }
 
@@ -135,13 +138,15 @@ struct HistoryStory {
     }
 
     /// The node is killed, and serves again without its keys.
-    mutating func restart(_ node: Int, at milliseconds: Int64, run: String, after pause: Int64 = 10) {
-        add(.nodeStopped(node), at: milliseconds)
-        let end = milliseconds + pause
+    mutating func restart(_ node: Int, at milliseconds: Int64) {
+        add(.dataLost(node: node, .restart), at: milliseconds)
+        loseKey(on: node, at: milliseconds, by: .restart)
+        add(.nodeServes(node), at: milliseconds)
+    }
+
+    mutating func loseKey(on node: Int, at milliseconds: Int64, by cause: HistoryRecord.Cause?) {
         keys[node] = nil
-        add(.nodeForgot(node, asOf: Self.time(milliseconds)), at: end)
-        add(.key(node: node, resource: 0, nil, .restart), at: end)
-        add(.nodeServes(node, run: run), at: end)
+        add(.keys(node: node, resource: 0, [], lostBy: cause), at: milliseconds)
     }
 
     func findings(at end: Int64 = 10_000) -> Findings {

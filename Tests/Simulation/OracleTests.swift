@@ -74,6 +74,7 @@ struct OracleTests {
     func liveness() {
         // The slow network is a setting, not a fault, so no fault is in force.
         var schedule = FaultSchedule(seed: 1)
+        schedule.options.shortenTimes()
         schedule.options.clients = 1
         schedule.options.scripted = true
         schedule.acquire(0, at: 100, wait: 600_000)
@@ -84,20 +85,38 @@ struct OracleTests {
         schedule.options.delay = SimulationOptions.milliseconds(20)
         var simulation = Simulation(schedule)
         let worst = simulation.run().worst
-        #expect(worst?.oracle == .liveness || worst?.oracle == .livelock)
-        #expect(worst?.violatedAssumption == nil)
+        #expect(worst?.oracle == .liveness)
+        #expect(worst?.excuse == nil)
     }
 
-    @Test("an assumption that is broken too late, or cannot cause the violation, does not count")
-    func explanations() {
-        #expect(!Assumption.promptWrites.canExplain(.overlap))
-        #expect(Assumption.promptWrites.canExplain(.staleWrite))
-        #expect(Assumption.memory.canExplain(.quorumMargin))
-        for assumption in Assumption.allCases {
-            for oracle in [Oracle.ownership, .answers, .liveness, .orphanKey, .ownerIDReuse, .resurrection] {
-                #expect(!assumption.canExplain(oracle))
-            }
-        }
+    @Test(
+        "a restart before the lock was taken excuses no overlap",
+        arguments: [ResourceUse.plain, .kept, .permits, .several])
+    func unrelatedRestart(use: ResourceUse) {
+        var schedule = FaultSchedule(seed: 1)
+        schedule.mutant = "suspend-blind-clock"
+        schedule.options.scripted = true
+        schedule.options.permits = 1
+        schedule.options.uses = [use]
+        schedule.endAt = 90 * Format.second
+        schedule.fault(.nodeWipe, at: 1_000, nodes: [4], for: 1_000)
+        schedule.acquire(0, at: 47_000)
+        schedule.fault(.clientSuspend, at: 48_000, clients: [0], for: 35_000)
+        schedule.acquire(1, at: 80_000)
+        let outcome = schedule.simulate()
+        #expect(outcome.verdict == .violated && outcome.excusedGrants == 0)
+        #expect(outcome.measurements.overlaps.count == 1)
+    }
+
+    @Test("a holder that reclaims after an outage which is longer than the quarantine stays within the guarantee")
+    func reclaimAfterOutage() {
+        var schedule = FaultSchedule(seed: 1)
+        schedule.options.nodes = 1
+        schedule.options.scripted = true
+        schedule.acquire(0, at: 100, autoRenew: true)
+        schedule.fault(.nodeWipe, at: 1_000, nodes: [0], for: 5_000)
+        let outcome = schedule.simulate()
+        #expect(outcome.verdict == .held && outcome.excusedGrants == 0 && outcome.losses == 0)
     }
 }
 

@@ -45,8 +45,9 @@ struct SimulationTests {
         }
         #expect(
             tally.violated.isEmpty, "\(tally.violated.first.map { "seed \($0.schedule.seed): \($0.violation)" } ?? "")")
-        // If a node forgets its numbers after its locks have expired, no lock is at fault.
-        #expect(tally.inconclusive.allSatisfy { $0.violation.violatedAssumption?.assumption == .fencingCounters })
+        // A restart may lose fencing counters, or the key of a holder that is cut off.
+        #expect(
+            tally.inconclusive.allSatisfy { [.fencingCounters, .reclaim].contains($0.violation.excuse?.assumption) })
         #expect(!tally.isVacuous)
     }
 
@@ -65,7 +66,7 @@ struct SimulationTests {
         var tally = SweepTotals()
         for seed in seeds(0..<30, quick: 10) { Sweep.run(FaultSchedule(random: seed, profile: .chaos), into: &tally) }
         #expect(!tally.inconclusive.isEmpty)
-        #expect(tally.inconclusive.allSatisfy { $0.violation.violatedAssumption != nil })
+        #expect(tally.inconclusive.allSatisfy { $0.violation.excuse != nil })
     }
 }
 

@@ -56,6 +56,7 @@ struct TruthTests {
         let simulated = ClientConfiguration(options, client: 0).redlock
         #expect(String(reflecting: simulated) == String(reflecting: Redlock.Configuration()))
         #expect(.nanoseconds(options.ttl) == Redlock.defaultTTL)
+        #expect(options.hasDefaultSettings, "profiles have the same defaults")
     }
 
     /// The times follow from docs/guarantees.md.

@@ -1,7 +1,6 @@
 /// The result of a run.
 package struct Outcome: Sendable {
     package var violations: [Violation] = []
-    package var breaches: [Breach] = []
     package var grants = 0
     /// The number of grants of each client, to measure fairness.
     package var grantsPerClient: [Int] = []
@@ -26,27 +25,24 @@ package struct Outcome: Sendable {
     package var hash: UInt64 = 0
     /// How often each oracle checked something, by its place in `Oracle.allCases`.
     package var checked = Array(repeating: 0, count: Oracle.allCases.count)
-    /// Grants, and fenced grants, that were checked without a violated assumption in force: see ``Findings``.
-    package var grantsWithinAssumptions = 0
-    package var fencedGrantsWithinAssumptions = 0
+    /// The number of grants for which a violation was excused.
+    package var excusedGrants = 0
 
     package init() {}
 
     /// Copies the checker's findings.
     package mutating func take(_ findings: Findings) {
         violations = findings.violations
-        breaches = findings.breaches
         measurements = findings.measurements
         fencedGrants = findings.fencedGrants
         leastMargin = findings.leastMargin
         checked = findings.checked
-        grantsWithinAssumptions = findings.grantsWithinAssumptions
-        fencedGrantsWithinAssumptions = findings.fencedGrantsWithinAssumptions
+        excusedGrants = findings.excusedGrants.count
         marks.formUnion(findings.marks)
     }
 
     package var verdict: Verdict {
-        if violations.contains(where: { $0.violatedAssumption == nil }) { return .violated }
+        if violations.contains(where: \.isBug) { return .violated }
         return violations.isEmpty ? .held : .inconclusive
     }
 
@@ -58,6 +54,6 @@ package struct Outcome: Sendable {
 
     /// The first violation without a broken assumption; otherwise the first one.
     package var worst: Violation? {
-        violations.first { $0.violatedAssumption == nil } ?? violations.first
+        violations.first(where: \.isBug) ?? violations.first
     }
 }

@@ -4,6 +4,8 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     case overlap
     /// While a holder had a valid lease, a quorum of nodes was free for another client.
     case quorumMargin = "quorum-margin"
+    /// A lease was valid for longer than a quorum had promised to keep its key.
+    case validity
     /// A write of an earlier holder reached the resource after a later holder got the lock.
     case staleWrite = "stale-write"
     /// A fencing token was not higher than that of a grant made before this one was requested, or two grants had the
@@ -16,7 +18,7 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     case fencingOvertaken = "fencing-overtaken"
     /// The protected resource accepted a write after one of a later holder, both with their tokens.
     case outOfOrderWrite = "out-of-order-write"
-    /// A command changed a key that was not its sender's, or created one without asking for the lock.
+    /// A command changed a key that was not its sender's, created one without asking for the lock, or set only some of its names.
     case ownership
     /// A repair was sent for a lease that is not held or was not extended, or with a key that outlives the lease's
     /// other keys.
@@ -27,11 +29,10 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     case resurrection
     /// A caller got no answer, or two.
     case answers
-    /// A clock jump took a quorum of a lease's keys, and its holder was not notified, although its client could read
-    /// the node's clock.
-    case clockWatch = "clock-watch"
-    /// A client quarantined a node for its clock or for a lost key, and nothing had happened to either.
-    case falseAlarm = "false-alarm"
+    /// A holder could know that no quorum has its key, and still relied on its lease.
+    case lossNotice = "loss-notice"
+    /// A client ignored that its wall clock had gained on its boot clock.
+    case clockGain = "clock-gain"
     /// An event gave another time of waiting or of holding than a clock beside the process measured.
     case durations
     /// A lease was valid beyond its maximum hold, or a request made too many attempts.
@@ -40,22 +41,16 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     case orphanKey = "orphan-key"
     /// All faults are over, and still no client gets a lock that is wanted and free.
     case liveness
-    /// The same as `liveness`, with clients that split the votes again and again.
-    case livelock
     /// A resource was free and wanted, and no client tried to get it.
     case lostWakeUp = "lost-wake-up"
     /// Waiting clients ask again and again while nothing changes.
     case polling
-    /// A resource was granted again before its minimum hold was over.
+    /// A resource was granted again before its minimum hold was over, or a minimum hold was left without its work.
     case minimumHold = "minimum-hold"
     /// A run of a job began again after its success was stored, or after its last attempt.
     case once
-    /// A minimum hold was left without its work.
-    case work
     /// More clients held permits of a resource than it has.
     case permits
-    /// A node set some of several names, and not all.
-    case allOrNone = "all-or-none"
     /// New readers were let in while a writer waited for long.
     case passing
     /// A later caller of a process was served before an earlier one.
@@ -71,11 +66,11 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     /// An engine was due again and again and did nothing, or the run used too many steps. The run would not have
     /// ended.
     case progress
-    /// A client asked a node for a new lock, although it had seen that the node lost its data.
+    /// A grant counted although its node was quarantined or recovering, or an attempt outlasted the quarantine.
     case quarantine
     /// A holder lost its lock to restarts or failovers, although it could reach the nodes.
     case retention
-    /// After the faults, a new process had to wait for longer than one quarantine.
+    /// A node was quarantined without a reason, or a new process had to wait for longer than one quarantine.
     case recovery
     /// Always fails, to show that a failure is reported.
     case canary
@@ -85,9 +80,12 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
 
     private static let indices = Dictionary(uniqueKeysWithValues: allCases.enumerated().map { ($1, $0) })
 
+    /// Whether a violation can harm the work that the lock protects.
+    package var isSafety: Bool { !isLiveness && ![.answers, .durations, .load, .passing].contains(self) }
+
     package var isLiveness: Bool {
         switch self {
-        case .liveness, .livelock, .orphanKey, .lostWakeUp, .polling, .order, .overtaking, .idle, .winner, .falseAlarm,
+        case .liveness, .orphanKey, .lostWakeUp, .polling, .order, .overtaking, .idle, .winner,
             .progress, .retention, .recovery:
             true
         default: false
@@ -100,15 +98,9 @@ package struct Violation: Hashable, Sendable {
     package let oracle: Oracle
     package let at: Int64
     package let message: String
-    /// The broken assumption that explains it. If nil, the violation is a bug.
-    package let violatedAssumption: Breach?
+    package let excuse: Excuse?
 
-    package init(oracle: Oracle, at: Int64, message: String, violatedAssumption: Breach?) {
-        self.oracle = oracle
-        self.at = at
-        self.message = message
-        self.violatedAssumption = violatedAssumption
-    }
+    package var isBug: Bool { excuse == nil }
 }
 
 package enum Verdict: String, Hashable, Sendable {

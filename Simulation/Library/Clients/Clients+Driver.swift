@@ -140,7 +140,7 @@ extension Clients {
     /// Ends the run because it would not end by itself, or an engine's state is broken. This is recorded even after another violation.
     func endWithoutProgress(_ reason: String, timeline: inout Timeline) {
         let last = recent.words.isEmpty ? "none" : recent.words.joined(separator: "; ")
-        timeline.record(.noProgress("seed \(schedule.seed): \(reason). The last directives: \(last)"))
+        timeline.record(.failure(.progress, "seed \(schedule.seed): \(reason). The last directives: \(last)"))
         timeline.isOver = true
     }
 }
@@ -158,7 +158,10 @@ extension Clients {
         timeline.outcome.attempts += 1
         let resource = options.representative(SimulatedNode.resource(of: command))
         attempts.makeLatest(number, client: client, resource: resource)
-        timeline.record(.attempt(number, client: client, resource: resource, ttl: milliseconds * 1_000_000))
+        timeline.record(
+            .attempt(
+                client: client, names: SimulatedNode.resources(of: command), mode: command.mode,
+                ttl: milliseconds * 1_000_000))
         return number
     }
 
@@ -197,7 +200,7 @@ extension Clients {
     /// Adds a quarantine to the trace. The report has its end for requests, and jobs may wait longer.
     private func trace(_ report: Report, client: Int, timeline: inout Timeline) {
         guard case .quarantined(let index, var quarantine) = report else { return }
-        if case .dataLoss(let cause) = quarantine.reason, client < options.jobClients {
+        if case .dataLoss(let cause) = quarantine.reason, options.runsJobs(client) {
             quarantine.until = quarantine.since + options.quarantineTimes(of: client).length(after: cause, for: .job)
         }
         timeline.trace(

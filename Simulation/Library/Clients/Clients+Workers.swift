@@ -94,8 +94,8 @@ extension Clients {
             maximumAttempts: limits.attempts > 0 ? limits.attempts : nil, autoRenew: autoRenew,
             maximumHold: limits.hold > 0 ? Nanoseconds(limits.hold) : nil,
             minimumHold: terms.minimumHold, mode: keys.count > 1 ? .several : terms.mode,
-            workload: client < options.jobClients ? .job : .request,
-            wallClock: client < options.fencedClients && (use == .plain || use == .several)
+            workload: options.runsJobs(client) ? .job : .request,
+            wallClock: options.wantsToken(client, for: resource)
                 ? WallClockReading(microseconds: wallClock(of: client, at: timeline.now), at: time) : nil)
         request.isScoped = workers[worker].hasBody
         workers[worker].resource = resource
@@ -243,7 +243,9 @@ extension Clients {
             guard let worker = worker(of: lock, client: client) else { return }
             if refusal.reason == .lost, workers[worker].phase == .held, !workers[worker].isLost {
                 timeline.record(
-                    .strayAnswer(client: client, "refused an extension because of a loss that it was not told of"))
+                    .failure(
+                        .answers, "\(client: client) was refused an extension because of a loss that it was not told of"
+                    ))
             }
             timeline.record(.notExtended(caller: worker, isByNodes: refusal.reason == .notExtended))
             recordPause(refusal.pause, client: client, timeline: &timeline)
@@ -270,7 +272,8 @@ extension Clients {
             guard let worker = worker(of: lock, client: client),
                 workers[worker].phase == .releasing || isOverAtShutdown(worker, at: timeline.now)
             else {
-                return timeline.record(.strayAnswer(client: client, "told of a release that nobody asked for"))
+                return timeline.record(
+                    .failure(.answers, "\(client: client) was told of a release that nobody asked for"))
             }
             timeline.record(.released(caller: worker))
             traceAnswer(worker, "released", timeline: &timeline)
@@ -280,19 +283,20 @@ extension Clients {
                 options.clientSettings.isEmpty
             {
                 timeline.record(
-                    .strayAnswer(client: client, "told that its lock was gone, although nothing had failed"))
+                    .failure(.answers, "\(client: client) was told that its lock was gone, although nothing had failed")
+                )
             }
         case .adminAnswered(let id, let answers): receive(answers, to: id, timeline: &timeline)
         // A body that is asked to stop takes its time, and relies on its lease meanwhile.
         case .stepsDown, .minimumHoldNotKept: break
         case .detached:
-            timeline.record(.strayAnswer(client: client, "answered what nobody asked"))
+            timeline.record(.failure(.answers, "\(client: client) was answered what nobody asked"))
         }
     }
 
     private mutating func handleGrant(_ lock: LockID, grant: Grant, client: Int, timeline: inout Timeline) {
         guard let worker = worker(of: lock, client: client), workers[worker].phase == .acquiring else {
-            return timeline.record(.strayAnswer(client: client, "granted a lock that it does not wait for"))
+            return timeline.record(.failure(.answers, "\(client: client) was granted a lock that it does not wait for"))
         }
         let resource = workers[worker].resource
         timeline.outcome.grants += 1
@@ -336,7 +340,7 @@ extension Clients {
 
     private mutating func handleRefusal(_ lock: LockID, refusal: Refusal, client: Int, timeline: inout Timeline) {
         guard let worker = worker(of: lock, client: client), workers[worker].phase == .acquiring else {
-            return timeline.record(.strayAnswer(client: client, "refused a lock that it does not wait for"))
+            return timeline.record(.failure(.answers, "\(client: client) was refused a lock that it does not wait for"))
         }
         for (index, vote) in refusal.votes.enumerated() {
             guard case .failed(.quarantined(let quarantine, _)) = vote else { continue }
@@ -373,7 +377,8 @@ extension Clients {
         }
         guard let worker = worker(of: lock, client: client), workers[worker].phase == .held, !workers[worker].isLost
         else {
-            return timeline.record(.strayAnswer(client: client, "told of the loss of a lock that it does not hold"))
+            return timeline.record(
+                .failure(.answers, "\(client: client) was told of the loss of a lock that it does not hold"))
         }
         timeline.outcome.losses += 1
         if timeline.outcome.losses == 1 {

@@ -85,7 +85,7 @@ extension Cluster {
 
     // MARK: Records
 
-    private func record(
+    private mutating func record(
         _ command: Command, answer: Answer, effect: StoredKeys.Effect, attempt: Int32, over index: Int,
         network: inout Network, timeline: inout Timeline
     ) {
@@ -95,12 +95,13 @@ extension Cluster {
         if case .set = effect, network.connections[index].isClosedByClient { timeline.mark(.setOnOldConnection) }
         timeline.record(
             .executed(
-                command.operation,
-                isPartlySet(command, on: node)
-                    ? .partlySet : historyEffect(of: command, answer: answer, effect: effect),
-                attempt: attempt,
-                client: client, node: node, resource: resource, connection: network.connections[index].serial,
-                key: resource < 0 ? nil : nodes[node].key(resource).map { $0.record }))
+                HistoryRecord.Execution(
+                    operation: command.operation,
+                    effect: isPartlySet(command, on: node)
+                        ? .partlySet : historyEffect(of: command, answer: answer, effect: effect),
+                    isGranted: answer.vote.isOurs, attempt: attempt, client: client, node: node,
+                    connection: network.connections[index].serial)))
+        recordData(after: command, attempt: attempt, on: node, timeline: &timeline)
         guard resource >= 0 else { return }
         timeline.trace(
             .execute, client: client, node: node, resource: resource, attempt: attempt,
@@ -132,7 +133,6 @@ extension Cluster {
         case .counterRaised(let owner): return .counterRaised(owner: owner?.attempt)
         case .deleted(let entry): return .deleted(of: entry.attempt)
         case .left: return .left
-        // The checker does not look at keys that have several holders.
         case .freed: return .none
         }
     }

@@ -26,7 +26,7 @@ extension Cluster {
         switch fault.kind {
         case .nodeSlowFailover: replace(node, lag: fault.amount, timeline: &timeline)
         case .nodeWipe:
-            timeline.record(.nodeForgot(node, asOf: timeline.now))
+            timeline.record(.dataLost(node: node, .restart))
             loseKeys(node, isSeen: true, timeline: &timeline) { node, time in node.change(at: time) { $0.forgetAll() } }
         default: return
         }
@@ -37,14 +37,13 @@ extension Cluster {
     mutating func restart(_ node: Int, after kind: Fault.Kind, network: inout Network, timeline: inout Timeline) {
         nodes[node].stops -= 1
         guard nodes[node].stops == 0 else { return }
-        let stoppedAt = nodes[node].stoppedAt
         let persistence = nodes[node].persistence
         let wasSafe = nodes[node].persistenceAtStop == .aofAlways && persistence == .aofAlways
         nodes[node].stored.forgetScripts()
         nodes[node].busyUntil = timeline.now
         nodes[node].beganAt = timeline.now
         nodes[node].wasPromoted = false
-        if !wasSafe { timeline.record(.nodeForgot(node, asOf: stoppedAt)) }
+        if !wasSafe { timeline.record(.dataLost(node: node, .restart)) }
         loseKeys(node, isSeen: true, timeline: &timeline) { [options] state, time in
             switch state.memory(losingPower: kind == .nodePowerLoss, snapshotPeriod: options.snapshotPeriod) {
             case .nothing: state.change(at: time) { $0.forgetAll() }
@@ -58,7 +57,7 @@ extension Cluster {
         nodes[node].logEndedAt = -Clock.never
         nodes[node].logReadyAt = -Clock.never
         nodes[node].power = .up
-        recordServing(node, timeline: &timeline)
+        timeline.record(.nodeServes(node))
         if nodes[node].keys.contains(where: { $0 != nil }) { timeline.mark(.nodeRestartedWithKeys) }
         timeline.trace(.node, node: node, "up")
         traceKeys(node, timeline: &timeline)
@@ -68,7 +67,7 @@ extension Cluster {
     /// Replaces the node with a replica at the same address. Its connections are left open.
     mutating func replace(_ node: Int, lag: Int64, timeline: inout Timeline) {
         if nodes[node].power == .up { timeline.record(.nodeStopped(node)) }
-        timeline.record(.nodeForgot(node, asOf: timeline.now))
+        timeline.record(.dataLost(node: node, .restart))
         loseKeys(node, isSeen: true, timeline: &timeline) { $0.restore(asOf: $1 - lag) }
         nodes[node].incarnation += 1
         nodes[node].beganAt = timeline.now
@@ -76,7 +75,7 @@ extension Cluster {
         nodes[node].wasPromoted = false
         if nodes[node].stored.isReplica { timeline.record(.nodeIsReplica(node, false)) }
         nodes[node].stored.isReplica = false
-        if nodes[node].power == .up { recordServing(node, timeline: &timeline) }
+        if nodes[node].power == .up { timeline.record(.nodeServes(node)) }
         nodes[node].stored.forgetScripts()
     }
 
@@ -100,7 +99,7 @@ extension Cluster {
     /// Deletes all keys. Clients of Redis see that by its record, before they count another vote.
     mutating func flush(_ node: Int, timeline: inout Timeline) {
         let isSeen = nodes[node].store == .redis && nodes[node].facts(as: node, at: timeline.now).ownRecord != nil
-        if isSeen { timeline.record(.nodeForgot(node, asOf: timeline.now)) }
+        if isSeen { timeline.record(.dataLost(node: node, .restart)) }
         loseKeys(node, isSeen: isSeen, timeline: &timeline) { node, time in node.change(at: time) { $0.forgetAll() } }
     }
 
@@ -110,7 +109,7 @@ extension Cluster {
         nodes[node].stored.isReplica = false
         nodes[node].wasPromoted = true
         nodes[node].failovers += 1
-        timeline.record(.nodeForgot(node, asOf: timeline.now))
+        timeline.record(.dataLost(node: node, .restart))
         timeline.record(.nodeIsReplica(node, false))
         timeline.trace(.node, node: node, "promoted")
     }
@@ -130,7 +129,7 @@ extension Cluster {
     /// Restarts a database on an old copy of its disk. The operator then overwrites its record, as docs/stores.md says.
     private mutating func restoreDisk(_ node: Int, age: Int64, network: inout Network, timeline: inout Timeline) {
         stop(node, power: .down, network: &network, timeline: &timeline)
-        timeline.record(.nodeForgot(node, asOf: timeline.now))
+        timeline.record(.dataLost(node: node, .restart))
         loseKeys(node, isSeen: true, timeline: &timeline) { $0.restore(asOf: $1 - age) }
         nodes[node].change(at: timeline.now) { $0.record = "restored" }
         restart(node, after: .nodeKill, network: &network, timeline: &timeline)
@@ -160,25 +159,19 @@ extension Cluster {
     mutating func loseKeys(
         _ node: Int, isSeen: Bool = false, timeline: inout Timeline, _ change: (inout SimulatedNode, Int64) -> Void
     ) {
-        let before = nodes[node].keys
+        let before = (0..<options.resources).map { keys(of: $0, on: node) }
         let counters = before.indices.map { nodes[node].stored.highest($0) }
-        let values = nodes[node].stored.values
         change(&nodes[node], timeline.now)
-        if nodes[node].stored.values != values { timeline.record(.valuesLost) }
+        for key in runKeys { timeline.record(nodes[node].runRecord(under: key, as: node, isLoss: true)) }
         for resource in before.indices {
-            let after = nodes[node].key(resource)
-            if before[resource]?.attempt != after?.attempt || before[resource]?.expiresAt != after?.expiresAt {
-                recordChange(node, resource: resource, cause: isSeen ? .restart : .unseen, timeline: &timeline)
+            if keys(of: resource, on: node) != before[resource] {
+                recordKeys(of: resource, on: node, lostBy: isSeen ? .restart : .unseen, timeline: &timeline)
                 traceKey(node, resource: resource, timeline: &timeline)
             }
             if nodes[node].stored.highest(resource) < counters[resource] {
                 timeline.record(.counterLost(node: node, resource: resource, counters[resource]))
             }
         }
-    }
-
-    mutating func recordChange(_ node: Int, resource: Int, cause: HistoryRecord.Cause, timeline: inout Timeline) {
-        timeline.record(.key(node: node, resource: resource, nodes[node].key(resource).map { $0.record }, cause))
     }
 
     /// Corrects the fencing counters that `fault` wrote, as far as that loses no token.
@@ -199,7 +192,7 @@ extension Cluster {
             let before = nodes[node].keys
             nodes[node].sweepExpired(at: timeline.now)
             for resource in before.indices where before[resource] != nil && nodes[node].key(resource) == nil {
-                recordChange(node, resource: resource, cause: .expired, timeline: &timeline)
+                recordKeys(of: resource, on: node, timeline: &timeline)
             }
         }
         nodes[node].clock.jump(by: amount, at: timeline.now)

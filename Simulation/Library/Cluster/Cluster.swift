@@ -8,6 +8,7 @@ internal import RedlockNodeModel
 /// - `Cluster+Handshake.swift`: what a node says about itself.
 /// - `Cluster+Memory.swift`: evictions.
 /// - `Cluster+Processes.swift`: what can happen to a server: it stops, starts again, is replaced, loses keys.
+/// - `Cluster+Records.swift`: what the history shows of a node's data.
 /// - `Cluster+Stores.swift`: how PostgreSQL, MariaDB and etcd differ from Redis.
 ///
 /// What a command does to the keys is in the module `RedlockNodeModel`.
@@ -17,6 +18,9 @@ struct Cluster: Sendable {
     var nodes: [SimulatedNode] = []
     /// The old primary of each node, while it goes on answering.
     var deposed: [SimulatedNode?]
+    /// For the history: the attempts of readers and of holders of permits, and the keys of all records of runs.
+    var sharedAttempts: [OwnerID: Int32] = [:]
+    var runKeys: [[UInt8]] = []
     let options: SimulationOptions
 
     init(_ schedule: FaultSchedule) {
@@ -52,12 +56,8 @@ struct Cluster: Sendable {
     func recordBeginning(_ timeline: inout Timeline) {
         for node in nodes.indices {
             timeline.record(.nodeClock(node, nodes[node].clock, step: 0))
-            recordServing(node, timeline: &timeline)
+            timeline.record(.nodeServes(node))
         }
-    }
-
-    func recordServing(_ node: Int, timeline: inout Timeline) {
-        timeline.record(.nodeServes(node, run: nodes[node].name(as: node)))
     }
 
     /// The owner ID that most nodes have for a resource, which is what an operator sees; nil if no node has a key.
@@ -123,13 +123,16 @@ extension Cluster {
     ) {
         let node = network.connections[index].node
         switch message {
+        case .hello where network.links[network.link(of: index)].blocksDials > 0: break
         case .hello:
             network.connections[index].incarnation = nodes[node].incarnation
             network.connections[index].record = nodes[node].stored.record
             // One more round trip, because the library's handshake follows that of TCP.
             let roundTrip = 2 * network.links[network.link(of: index)].delay
+            let handshake = handshake(of: node, at: timeline.now)
+            record(handshake, over: network.connections[index], timeline: &timeline)
             network.send(
-                .connected(handshake(of: node, at: timeline.now)), over: index, after: roundTrip,
+                .connected(handshake), over: index, after: roundTrip,
                 timeline: &timeline)
         case .command(let command, let attempt):
             let isProbe = command.operation == .ask(.identity)
@@ -137,7 +140,10 @@ extension Cluster {
                 isProbe
                 ? probe(node, at: timeline.now)
                 : execute(command, attempt: attempt, over: index, network: &network, timeline: &timeline)
-            if case .identity = reply { network.connections[index].record = nodes[node].stored.record }
+            if case .identity(let handshake) = reply {
+                network.connections[index].record = nodes[node].stored.record
+                record(handshake, over: network.connections[index], timeline: &timeline)
+            }
             // The library's link to Redis reads the record behind such a command, and ends the connection if it has changed.
             let checksRecord = options.toleratesAmnesia && nodes[node].store == .redis && command.verb != nil
             if checksRecord, network.connections[index].record != nodes[node].stored.record {
@@ -156,6 +162,13 @@ extension Cluster {
         }
     }
 
+    /// A client takes note of a loss of data only on its connection for commands.
+    private func record(_ handshake: Handshake, over connection: Connection, timeline: inout Timeline) {
+        guard connection.role == .commands, !connection.isClosedByClient, case .success(let facts) = handshake.primary
+        else { return }
+        timeline.record(.identified(node: connection.node, to: connection.client, facts))
+    }
+
     /// Lets a deposed primary answer. Its keys are not in the history, because they keep no new connection out.
     private mutating func takeAsDeposed(
         _ message: Connection.ToNode, over index: Int, network: inout Network, timeline: inout Timeline
@@ -169,14 +182,10 @@ extension Cluster {
             ? Answer.identity(.server(deposed[node]!.facts(as: node, at: timeline.now)))
             : deposed[node]!.execute(command, attempt: attempt, connection: 0, at: timeline.now).answer
         deposed[node]!.stored.forgetMessages()
-        if attempt >= 0, !command.isRelease, answer.vote.isOurs {
-            timeline.record(.grantedByDeposed(command.operation, attempt: attempt, node: node))
-        }
-        if command.verb != nil, case let resource = SimulatedNode.resource(of: command),
-            case let counter = deposed[node]!.stored.highest(resource), counter > nodes[node].stored.highest(resource)
-        {
-            timeline.record(.counterLost(node: node, resource: resource, counter))
-        }
+        let execution = HistoryRecord.Execution(
+            operation: command.operation, isGranted: answer.vote.isOurs, attempt: attempt,
+            client: network.connections[index].client, node: node)
+        record(command, as: execution, onDeposed: deposed[node]!, timeline: &timeline)
         guard !network.connections[index].isClosedByClient else { return }
         let reply = Connection.Reply(answer: answer, verb: command.verb)
         network.send(.reply(reply), over: index, after: Self.usualService, timeline: &timeline)

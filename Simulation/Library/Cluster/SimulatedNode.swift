@@ -100,8 +100,6 @@ package struct SimulatedNode: Sendable {
 extension StoredKeys.Entry {
     var attempt: Int32 { origin.attempt }
 
-    /// The key as the history records it.
-    var record: HistoryRecord.Key { HistoryRecord.Key(attempt: attempt, expiresAt: expiresAt) }
 }
 
 // MARK: - Commands

@@ -103,7 +103,7 @@ extension RunDescription {
 
     /// The deployment and the lock.
     private func configuration() throws -> SimulationOptions {
-        var options = SimulationOptions.libraryDefaults
+        var options = SimulationOptions()
         for setting in RunSetting.all {
             try setting.apply(SettingValue(name: setting.name, text: setting.defaultValue), &options)
         }

@@ -124,15 +124,6 @@ struct RunSetting: Sendable {
 }
 
 extension SimulationOptions {
-    /// The library's defaults that have no ``RunSetting``.
-    static var libraryDefaults: SimulationOptions {
-        let parameters = Parameters(nodes: 1)
-        var options = SimulationOptions()
-        options.retryDelay = parameters.retryDelay.count
-        options.retryJitter = parameters.retryJitter.count
-        options.fallbackDelay = parameters.fallbackDelay.count
-        return options
-    }
 
     fileprivate mutating func setQuarantine(_ length: Int64) {
         quarantine = length

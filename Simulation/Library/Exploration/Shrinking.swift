@@ -29,7 +29,7 @@ package struct Shrinker {
         guard let worst = schedule.simulate().worst else { return nil }
         self.schedule = schedule
         oracle = worst.oracle
-        isExplained = worst.violatedAssumption != nil
+        isExplained = worst.excuse != nil
         self.budget = budget
     }
 
@@ -53,7 +53,7 @@ package struct Shrinker {
         var simulation = Simulation(candidate)
         // The first failure, not one that follows from it.
         guard let worst = simulation.run().worst, worst.oracle == oracle,
-            (worst.violatedAssumption != nil) == isExplained
+            (worst.excuse != nil) == isExplained
         else {
             return false
         }

@@ -30,7 +30,7 @@ package struct SmallSimulation: Sendable {
         schedule.options.nodes = nodes
         schedule.options.clients = 2
         schedule.options.scripted = true
-        schedule.options.ttl = SimulationOptions.milliseconds(Self.ttl)
+        schedule.options.shortenTimes(ttl: SimulationOptions.milliseconds(Self.ttl))
         schedule.options.nodeTimeout = SimulationOptions.milliseconds(Self.nodeTimeout)
         schedule.options.jitter = 0
         // A killed node keeps its keys, and one that loses power does not.

@@ -22,9 +22,8 @@ package struct SweepTotals: Sendable {
     package var failures: [Int] = Array(repeating: 0, count: Oracle.allCases.count)
     /// How often each oracle checked something, by its place in `Oracle.allCases`.
     package var checked: [Int] = Array(repeating: 0, count: Oracle.allCases.count)
-    /// Grants, and fenced grants, that were checked without a violated assumption in force: see ``Findings``.
-    package var grantsWithinAssumptions = 0
-    package var fencedGrantsWithinAssumptions = 0
+    /// The number of grants for which a violation was excused.
+    package var excusedGrants = 0
     package var nondeterministic: [UInt64] = []
     package var hash: UInt64 = 0
 
@@ -49,8 +48,7 @@ package struct SweepTotals: Sendable {
         losses += outcome.losses
         renewingLosses += outcome.renewingLosses
         fencedGrants += outcome.fencedGrants
-        grantsWithinAssumptions += outcome.grantsWithinAssumptions
-        fencedGrantsWithinAssumptions += outcome.fencedGrantsWithinAssumptions
+        excusedGrants += outcome.excusedGrants
         for position in checked.indices { checked[position] += outcome.checked[position] }
         events += outcome.events
         duration += outcome.duration
@@ -74,8 +72,7 @@ package struct SweepTotals: Sendable {
         losses += other.losses
         renewingLosses += other.renewingLosses
         fencedGrants += other.fencedGrants
-        grantsWithinAssumptions += other.grantsWithinAssumptions
-        fencedGrantsWithinAssumptions += other.fencedGrantsWithinAssumptions
+        excusedGrants += other.excusedGrants
         for index in checked.indices { checked[index] += other.checked[index] }
         events += other.events
         duration += other.duration

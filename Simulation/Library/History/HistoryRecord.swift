@@ -44,8 +44,6 @@ package struct HistoryRecord: Sendable {
         /// The caller releases the lease, and no longer relies on it.
         case releasing(caller: Int)
         case released(caller: Int)
-        /// A node has lost records of jobs.
-        case valuesLost
         case work(caller: Int, WorkStep)
         /// An event said how long the caller waited for its lock, or held it.
         case toldOfWait(caller: Int, Nanoseconds)
@@ -58,21 +56,18 @@ package struct HistoryRecord: Sendable {
         case suspected(client: Int, node: Int)
         /// A refusal said that the node grants no new lock until this true time, because it may have lost data.
         case toldOfQuarantine(client: Int, node: Int, until: Int64)
-        /// An answer for which no caller waits.
-        case strayAnswer(client: Int, String)
-        /// A caller of this client never got its answer.
-        case unanswered(client: Int)
 
         // MARK: Messages on the wire
 
         /// An owner ID was sent for the first time.
-        case attempt(Int32, client: Int, resource: Int, ttl: Int64)
+        case attempt(client: Int, names: [Int], mode: Mode, ttl: Int64)
         case sent(Command.Operation, attempt: Int32, client: Int, node: Int)
-        /// A node executed a command. `key` is the state of the resource's key afterwards; `connection` is a number
-        /// that no other connection has.
-        case executed(
-            Command.Operation, Effect, attempt: Int32, client: Int, node: Int, resource: Int, connection: UInt32,
-            key: Key?)
+        /// A `keys` record follows for each name of the command.
+        case executed(Execution)
+        /// A former primary executed a command, which the node's present primary knows nothing of.
+        case executedByDeposed(Execution)
+        /// A node answered a client's handshake or probe.
+        indirect case identified(node: Int, to: Int, NodeFacts)
         /// Replies reached the client.
         case replied(client: Int, node: Int, count: Int)
         /// A node's handshake reached the client. `connection` is zero for a probe on the existing connection.
@@ -82,25 +77,24 @@ package struct HistoryRecord: Sendable {
 
         // MARK: Changes of the run
 
-        /// The key of a resource on a node changed, not by a command.
-        case key(node: Int, resource: Int, Key?, Cause)
-        /// In a live run: the node's keys are those of the last `key` records. They were read between `since` and now.
+        /// The keys of a resource on a node from now on: one for each holder. Without a cause, they changed by a holder's command or
+        /// by expiry.
+        case keys(node: Int, resource: Int, [Key], lostBy: Cause?)
+        /// What a node's record says about a run of a job from now on. `isLoss`: no command has changed it.
+        case runRecord(node: Int, resource: Int, run: Int64, RunProgress, isLoss: Bool)
+        /// In a live run: the node's keys are those of the last `keys` records. They were read between `since` and now.
         case probed(node: Int, since: Int64)
         case nodeStopped(Int)
         /// A process serves at the node's address from now on.
-        case nodeServes(Int, run: String)
-        /// A former primary has set or renewed a key, which the node's present primary knows nothing of.
-        case grantedByDeposed(Command.Operation, attempt: Int32, node: Int)
+        case nodeServes(Int)
         /// The connections that the node has lead to a server that is no longer at its address.
         case nodeDeposed(Int)
         case nodePaused(Int, Bool)
         case nodeIsReplica(Int, Bool)
-        /// The node may have lost everything that it granted until this time.
-        case nodeForgot(Int, asOf: Int64)
+        /// The node may have lost any of its data.
+        case dataLost(node: Int, Cause)
         /// The node's wall clock from now on. `step` is the amount by which it was set, in nanoseconds.
         indirect case nodeClock(Int, Clock, step: Int64)
-        /// A node may have lost keys. The history does not show which.
-        case keysLost(node: Int, Cause)
         /// A node lost the fencing counter of a resource. Nil: its value may be any token that was granted so far.
         case counterLost(node: Int, resource: Int, Int64?)
         /// A client's process begins. `clock` is the clock that it uses, `wall` its wall clock.
@@ -118,10 +112,8 @@ package struct HistoryRecord: Sendable {
         case faultEnded(Int)
         /// No fault begins from now on.
         case healed
-        /// A client's process, or the run, only asks to be called again.
-        case noProgress(String)
-        /// An assumption broke in a way that no other record shows.
-        case broke(Assumption)
+        /// The run itself has found a failure, such as an answer for which no caller waits.
+        case failure(Oracle, String)
 
         // MARK: The protected resource
 
@@ -130,16 +122,43 @@ package struct HistoryRecord: Sendable {
         case writeSent(grant: Int, plannedAt: Int64, isHeldUp: Bool)
         case writeArrived(grant: Int, checkedAt: Int64, isAccepted: Bool)
 
-        // MARK: The end of a live run
+        /// Whether it is about a single command or reply.
+        var isTraffic: Bool {
+            switch self {
+            case .sent, .executed, .executedByDeposed, .identified, .replied, .keys, .met(_, _, _, connection: 0): true
+            default: false
+            }
+        }
+    }
 
-        /// A key has no expiry, or one that is too late, in milliseconds; negative for none.
-        case strangeExpiry(node: Int, resource: Int, milliseconds: Int64)
-        /// A key still existed when every TTL was over.
-        case keyLeft(node: Int, resource: Int, milliseconds: Int64)
-        /// These resources were not granted after the faults.
-        case starved(String)
-        /// A deliberate failure.
-        case canary
+    /// A command that a node has executed.
+    package struct Execution: Sendable {
+        let operation: Command.Operation
+        var effect = Effect.none
+        let isGranted: Bool
+        /// -1 for a command without an owner ID.
+        let attempt: Int32
+        let client: Int
+        let node: Int
+        /// A number that no other connection has.
+        var connection: UInt32 = 0
+
+        var isAcquire: Bool { if case .verb(.acquire) = operation { true } else { false } }
+        var isRepair: Bool { if case .verb(.repair) = operation { true } else { false } }
+
+        /// Nil unless it sets or renews a key.
+        var ttl: Nanoseconds? {
+            switch operation {
+            case .verb(.acquire(let time, _)), .verb(.extend(let time)), .verb(.repair(let time)): .milliseconds(time)
+            default: nil
+            }
+        }
+    }
+
+    /// How far a run of a job has come.
+    package enum RunProgress: Comparable, Sendable {
+        case attempts(Int)
+        case succeeded
     }
 
     /// A step of a job, or of work that has a minimum hold.
@@ -183,6 +202,15 @@ package struct HistoryRecord: Sendable {
             self.renews = renews
             self.delay = delay
         }
+
+        /// For messages.
+        var lock: String { "lock \(Format.letter(resource))" }
+
+        /// Whether the two compete for a lock or for permits.
+        func conflicts(with other: Request) -> Bool {
+            resource == other.resource && (mode != .shared || other.mode != .shared)
+                && (names == 0 || names & other.names != 0)
+        }
     }
 
     /// The key of a resource on a node.
@@ -219,13 +247,11 @@ package struct HistoryRecord: Sendable {
         case errorReply
     }
 
-    /// The cause of a key's change without a command of the library.
+    /// How a node has lost data.
     package enum Cause: Sendable {
-        /// The server was restarted or replaced. Clients can see that.
+        /// The server was restarted, replaced or flushed. Clients can see that.
         case restart
         /// The key was deleted or set back on a running server. No client can see that.
         case unseen
-        /// The key had expired, and the server deleted it.
-        case expired
     }
 }

@@ -168,22 +168,6 @@ extension FaultSchedule {
         endAt = max(endAt, healAt + options.livenessBound)
     }
 
-    /// Sets the clock of a node that has granted, while the attempt waits for another node. Meanwhile a holder of another resource in
-    /// the same process reads the clocks.
-    mutating func jumpWhileAcquiring() {
-        script(nodes: 3)
-        options.clients = 1
-        options.workersPerClient = 2
-        options.resources = 2
-        options.nodeTimeout = SimulationOptions.milliseconds(2_500)
-        acquire(0, at: 100)
-        fault(.nodePause, at: 400, nodes: [1, 2], for: 1_500)
-        acquire(1, at: 500)
-        script[script.count - 1].resource = 1
-        fault(.nodeClockJump, at: 600, nodes: [0], amount: 12_000)
-        fault(.partition, at: 1_500, nodes: [2], clients: [0], for: 20_000)
-    }
-
     /// The same as ``strobeBetweenProbes()``, but afterwards the holders reach only this node.
     mutating func strobeTheOnlyNodeInReach() {
         strobeBetweenProbes()

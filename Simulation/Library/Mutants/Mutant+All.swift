@@ -14,6 +14,9 @@ extension Mutant {
 
     private static var known: [Mutant] { all + [canary] }
 
+    /// The oracles that show that a second holder is possible.
+    static let twoHolders: [Oracle] = [.validity, .quarantine, .quorumMargin, .overlap]
+
     /// Fails in every run.
     package static var canary: Mutant {
         var mutant = Mutant("canary", summary: "fails in every run, whatever happens", killedBy: [.canary])
@@ -37,26 +40,26 @@ extension Mutant {
             patched(
                 "majority-of-union",
                 summary: "while the list of nodes changes, more than half of all nodes count as a quorum",
-                killedBy: [.quorumMargin, .overlap], workload: { $0.changeNodes() }),
+                killedBy: twoHolders, workload: { $0.changeNodes() }),
             patched(
-                "quorum-half", summary: "half of the nodes count as a quorum", killedBy: [.quorumMargin, .overlap]),
+                "quorum-half", summary: "half of the nodes count as a quorum", killedBy: twoHolders),
             patched(
                 "validity-ignores-elapsed", summary: "the duration of the acquire is not subtracted from the validity",
-                killedBy: [.quorumMargin, .overlap], workload: { $0.slowReplies() }),
+                killedBy: twoHolders, workload: { $0.slowReplies() }),
             patched(
                 "start-after-replies", summary: "the start time is read after three quarters of the replies",
-                killedBy: [.quorumMargin, .overlap], workload: { $0.slowReplies() }),
+                killedBy: twoHolders, workload: { $0.slowReplies() }),
             patched(
                 "start-a-little-late", summary: "the start time is read after an eighth of the time until the replies",
-                killedBy: [.quorumMargin, .overlap], workload: { $0.slowReplies() }),
+                killedBy: twoHolders, workload: { $0.slowReplies() }),
             patched(
-                "no-drift", summary: "clock drift is ignored", killedBy: [.quorumMargin, .overlap],
+                "no-drift", summary: "clock drift is ignored", killedBy: twoHolders,
                 workload: { $0.spreadClocks() }),
             patched(
                 "one-owner-id", summary: "one owner ID for all attempts of a request", killedBy: [.ownerIDReuse]),
             patched(
                 "extension-without-quorum", summary: "one vote is enough for an extension",
-                killedBy: [.quorumMargin, .overlap],
+                killedBy: twoHolders,
                 // The clock watch is off because it ends a lease whose key is gone from a needed node, even after such an
                 // extension.
                 workload: {
@@ -69,7 +72,7 @@ extension Mutant {
             patched(
                 "release-where-granted", summary: "only nodes that granted get a release", killedBy: [.orphanKey]),
             patched(
-                "no-jitter", summary: "the pause between attempts is not random", killedBy: [.livelock],
+                "no-jitter", summary: "the pause between attempts is not random", killedBy: [.liveness],
                 workload: {
                     // A wait queue would break the tie.
                     $0.options.stores = [.postgresql]
@@ -79,18 +82,14 @@ extension Mutant {
                 "lapsed-lease-extended", summary: "an expired lease can be extended", killedBy: [.resurrection],
                 workload: { $0.pauseHolders() }),
             patched(
-                "clock-watch-off", summary: "clock jumps are not noticed", killedBy: [.clockWatch],
+                "clock-watch-off", summary: "clock jumps are not noticed", killedBy: [.lossNotice],
                 workload: { $0.jumpMajorities() }),
             patched(
                 "lost-key-ignored", summary: "a key that is missing too early does not count as a clock jump",
-                killedBy: [.clockWatch], workload: { $0.strobeBetweenProbes() }),
-            patched(
-                "jump-spares-votes",
-                summary: "the vote of a node still counts after its clock jump was detected during the attempt",
-                killedBy: [.clockWatch], workload: { $0.jumpWhileAcquiring() }),
+                killedBy: [.lossNotice], workload: { $0.strobeBetweenProbes() }),
             patched(
                 "missing-still-confirmed", summary: "a node that reported a missing key still counts as confirmed",
-                killedBy: [.clockWatch],
+                killedBy: [.lossNotice],
                 workload: { $0.strobeTheOnlyNodeInReach() }),
         ] + waitingMutants + quarantineMutants
     }
@@ -157,7 +156,7 @@ extension Mutant {
             ),
         ]
         return mistakes.map { name, mistake, summary in
-            var mutant = Mutant(name, summary: summary, killedBy: [.quorumMargin, .overlap])
+            var mutant = Mutant(name, summary: summary, killedBy: twoHolders)
             mutant.rollout = mistake
             mutant.workload = { $0.changeNodes() }
             return mutant
@@ -167,17 +166,17 @@ extension Mutant {
     private static var clockMutants: [Mutant] {
         var wall = Mutant(
             "elapsed-from-wall-clock", summary: "time is read from a clock that can be set",
-            killedBy: [.quorumMargin, .overlap, .resurrection, .answers, .liveness])
+            killedBy: twoHolders + [.resurrection, .answers, .liveness])
         wall.clock = .wall
         wall.workload = { $0.setClientClocks() }
         var blind = Mutant(
             "suspend-blind-clock", summary: "the clock stops while the machine is suspended",
-            killedBy: [.quorumMargin, .overlap])
+            killedBy: twoHolders)
         blind.clock = .blindToSuspend
         blind.workload = { $0.pauseHolders(.clientSuspend) }
         var withoutWall = Mutant(
             "client-gain-ignored", summary: "a gain of the wall clock on the boot clock is ignored",
-            killedBy: [.clockWatch])
+            killedBy: [.clockGain])
         withoutWall.clock = .withoutWall
         withoutWall.workload = { $0.stopHolders() }
         var endless = Mutant(

@@ -4,8 +4,7 @@ import RedlockCore
 
 extension Mutant {
     static var quarantineMutants: [Mutant] {
-        let twoHolders: [Oracle] = [.quorumMargin, .overlap]
-        return [
+        [
             patched(
                 "quarantine-off", summary: "a node that may have lost locks grants at once", killedBy: twoHolders,
                 workload: { $0.repeatFault(.nodeKill) }),
@@ -15,7 +14,7 @@ extension Mutant {
             patched(
                 "recovering-node-counts",
                 summary: "the grant of a recovering node counts although another node refuses",
-                killedBy: [.overlap], workload: { $0.leaveOneKey() }),
+                killedBy: twoHolders, workload: { $0.leaveOneKey() }),
             patched(
                 "attempt-outlasts-quarantine", summary: "an attempt may take as long as its validity",
                 killedBy: [.quarantine],
@@ -38,6 +37,10 @@ extension Mutant {
             patched(
                 "without-confirmation", summary: "an open connection counts for ever", killedBy: twoHolders,
                 workload: { $0.repeatFault(.nodeDeposed) }),
+            patched(
+                "failed-dial-confirms", summary: "a confirmation counts although its new connection has failed",
+                killedBy: twoHolders,
+                workload: { $0.cutHolderOffWithOldPrimary() }),
             patched(
                 "renewals-quarantined", summary: "renewals do not count in a quarantine", killedBy: [.retention],
                 workload: { $0.repeatFault(.nodeKill) }),
@@ -63,7 +66,7 @@ extension FaultSchedule {
         options.clients = 2
         options.scripted = true
         options.persistence = .none
-        options.ttl = SimulationOptions.milliseconds(6_000)
+        options.shortenTimes(ttl: SimulationOptions.milliseconds(6_000))
         healAt = 0
         endAt = SimulationOptions.milliseconds(30_000)
     }
@@ -95,6 +98,24 @@ extension FaultSchedule {
         fault(kind, at: 400, nodes: [0], for: kind == .nodeKill ? 100 : 0, amount: kind == .nodeFailover ? 350 : 0)
         if newRival { fault(.clientCrash, at: 400, clients: [1], for: 200) }
         acquire(1, at: 1_000, wait: 15_000)
+    }
+
+    /// With the default settings, a job's holder is cut off together with the old primary, which goes on renewing. A second job reaches
+    /// the new primary.
+    mutating func cutHolderOffWithOldPrimary() {
+        self = FaultSchedule(seed: seed)
+        options.nodes = 1
+        options.clients = 2
+        options.jobClients = 2
+        options.showsReplicas = true
+        options.scripted = true
+        healAt = 0
+        endAt = SimulationOptions.milliseconds(70_000)
+        acquire(0, at: 100, autoRenew: true)
+        fault(.dialsFail, at: sometime, nodes: [0], clients: [0], for: 60_000)
+        fault(.nodeDeposed, at: sometime, nodes: [0], for: 60_000, amount: 10)
+        fault(.clientCrash, at: sometime, clients: [1], for: 100)
+        acquire(1, at: sometime + 500, wait: 60_000, autoRenew: true)
     }
 
     /// Deletes all keys of the only node, while a client acquires and releases every two seconds.

@@ -5,7 +5,7 @@ extension Mutant {
         [
             patched(
                 "repair-wins-extension", summary: "a repair counts as a vote for the current extension",
-                killedBy: [.quorumMargin, .overlap], workload: { $0.silenceNodes() }),
+                killedBy: twoHolders, workload: { $0.silenceNodes() }),
             patched(
                 "repair-after-loss", summary: "nodes are repaired for a lost lease", killedBy: [.repair],
                 workload: {

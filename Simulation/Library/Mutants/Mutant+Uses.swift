@@ -10,7 +10,7 @@ extension Mutant {
                 killedBy: [.minimumHold], workload: { $0.use(as: .kept) }),
             patched(
                 "minimum-hold-without-work", summary: "a holder that is stopped with its grant leaves the minimum hold",
-                killedBy: [.work],
+                killedBy: [.minimumHold],
                 workload: { $0.use(as: .kept) }),
             patched(
                 "job-record-without-quorum", summary: "a job goes on although no quorum has read or stored its record",
@@ -48,10 +48,10 @@ extension Mutant {
                     $0.options.fallbackDelay = SimulationOptions.milliseconds(1_000)
                 }),
             patched(
-                "readers-ignore-writers", summary: "a node lets a reader in beside a writer", killedBy: [.overlap],
+                "readers-ignore-writers", summary: "a node lets a reader in beside a writer", killedBy: twoHolders,
                 workload: { $0.use(as: .shared) }),
             patched(
-                "writers-ignore-readers", summary: "a node lets a writer in beside readers", killedBy: [.overlap],
+                "writers-ignore-readers", summary: "a node lets a writer in beside readers", killedBy: twoHolders,
                 workload: { $0.use(as: .shared) }),
             patched(
                 "waiting-writers-are-passed", summary: "a node lets new readers in while a writer waits",
@@ -89,18 +89,18 @@ extension Mutant {
                 workload: { $0.use(as: .permits) }),
             patched(
                 "holders-share-one-expiry", summary: "an extension keeps the entries of dead holders alive",
-                killedBy: [.liveness, .livelock], workload: { $0.abandonPermits() }),
+                killedBy: [.liveness], workload: { $0.abandonPermits() }),
             patched(
                 "first-name-is-checked",
                 summary: "a node that is asked for several names looks only whether the first is free",
-                killedBy: [.overlap], workload: { $0.lockTogether() }),
+                killedBy: twoHolders, workload: { $0.lockTogether() }),
             patched(
                 "first-name-is-set", summary: "a node that grants several names sets only the first",
-                killedBy: [.overlap, .allOrNone],
+                killedBy: [.overlap, .ownership],
                 workload: { $0.lockTogether() }),
             patched(
                 "first-name-is-extended", summary: "an extension of several names raises only the expiry of the first",
-                killedBy: [.overlap],
+                killedBy: twoHolders,
                 workload: {
                     $0.lockTogether()
                     $0.options.autoRenewing = 1_000
@@ -116,7 +116,7 @@ extension Mutant {
                 }),
             patched(
                 "free-names-are-kept", summary: "a node that refuses several names sets those that are free",
-                killedBy: [.allOrNone], workload: { $0.lockTogether() }),
+                killedBy: [.ownership], workload: { $0.lockTogether() }),
         ]
     }
 }

@@ -6,9 +6,12 @@ package struct MutantSearch: Sendable {
     }
 
     private let mutant: Mutant
+    private let addsRestart: Bool
 
-    package init(_ mutant: Mutant) {
+    /// - Parameter addsRestart: Whether each run has the default quarantine, and begins with a restart that must excuse nothing.
+    package init(_ mutant: Mutant, addsRestart: Bool = false) {
         self.mutant = mutant
+        self.addsRestart = addsRestart
     }
 
     /// The seed's run, with the mutant or with the library as it ships.
@@ -22,6 +25,7 @@ package struct MutantSearch: Sendable {
         // A narrow in-flight limit would hide kills too, because it delays commands.
         schedule.options.inFlightLimit = 0
         mutant.workload(&schedule)
+        if addsRestart { schedule.beginWithRestart() }
         if isBroken { schedule.mutant = mutant.name }
         return schedule
     }
@@ -33,12 +37,25 @@ package struct MutantSearch: Sendable {
         for seed in 0..<UInt64(budget) {
             let outcome = schedule(seed, isBroken: true).simulate()
             result.runs += 1
-            guard let worst = outcome.worst, worst.violatedAssumption == nil, mutant.oracles.contains(worst.oracle)
+            guard let worst = outcome.worst, worst.isBug, mutant.oracles.contains(worst.oracle)
             else { continue }
             guard schedule(seed, isBroken: false).simulate().verdict != .violated else { continue }
             result.kill = (worst.oracle, seed)
             return result
         }
         return result
+    }
+}
+
+extension FaultSchedule {
+    /// Restarts the last node without its data, before any lock is taken. A script and its faults follow after the recovery.
+    fileprivate mutating func beginWithRestart() {
+        options.quarantine = SimulationOptions().quarantine
+        options.recovery = SimulationOptions().recovery
+        let delay = options.scripted ? 45 * Format.second : 0
+        for index in faults.indices { faults[index].at += delay }
+        for index in script.indices { script[index].at += delay }
+        endAt += delay
+        faults.insert(Fault(.nodeWipe, at: 0, nodes: [options.nodes - 1], for: Format.millisecond), at: 0)
     }
 }

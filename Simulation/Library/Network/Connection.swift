@@ -111,6 +111,8 @@ struct Link: Sendable {
     /// How many partitions block each direction.
     var blocksToNode = 0
     var blocksToClient = 0
+    /// How many faults make new connections fail.
+    var blocksDials = 0
     /// The largest delay that faults add, summed over the faults; and likewise the loss, of 1000 messages.
     var extraDelay: Int64 = 0
     var loss: Int64 = 0

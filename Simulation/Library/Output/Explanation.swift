@@ -6,7 +6,7 @@ package enum Explanation {
         let stores = NodeStore.allCases.filter(options.has).map {
             $0 == .redis ? "redis with persistence \(options.persistence.rawValue)" : $0.rawValue
         }
-        let quarantine = options.jobClients == options.clients ? options.recoveryLength : options.quarantineLength
+        let quarantine = options.jobClients == options.clients ? options.recovery : options.quarantine
         let switches = [("clock watch", options.watchesClocks), ("fencing", options.fencedClients > 0)]
             .map { "\($0) \($1 ? "on" : "off")" }
         return [

@@ -77,8 +77,9 @@ package struct RunReport: Sendable {
     /// The first loss and the worst violation, as sentences.
     var incidents: [String] {
         let loss = outcome.firstLoss.map { ($0.at, "\(client: $0.client) lost its lock: \($0.text)") }
-        return [loss, outcome.headline.map { ($0.at, $0.message) }].compactMap { $0 }.sorted { $0.0 < $1.0 }
-            .map { "At \(Format.seconds($0)), \($1)." }
+        let events = [loss, outcome.headline.map { ($0.at, $0.message) }].compactMap { $0 }.sorted { $0.0 < $1.0 }
+        let cause = outcome.headline?.excuse.map { ["Cause: \($0.evidence)."] } ?? []
+        return events.map { "At \(Format.seconds($0)), \($1)." } + cause
     }
 
     /// A bug, or outside the guarantee, and why.
@@ -86,11 +87,11 @@ package struct RunReport: Sendable {
         guard let violation = outcome.headline else {
             return "Within the guarantee: the lock never had a second holder."
         }
-        guard let breach = violation.violatedAssumption else {
+        guard let excuse = violation.excuse else {
             return
                 "A bug: the check \(violation.oracle.rawValue) failed, although all assumptions of the guarantee held."
         }
-        return "Outside the guarantee: \(breach.assumption.breachDescription)"
+        return "Outside the guarantee: \(excuse.assumption.breachDescription)"
     }
 
     /// The lines between the headline and the verdict.
@@ -104,7 +105,8 @@ package struct RunReport: Sendable {
             JSON.record([
                 "oracle": .string(violation.oracle.rawValue), "at_us": time(violation.at),
                 "message": .string(violation.message),
-                "broken_assumption": violation.violatedAssumption.map { .string($0.assumption.rawValue) },
+                "broken_assumption": violation.excuse.map { .string($0.assumption.rawValue) },
+                "evidence": violation.excuse.map { .string($0.evidence) },
             ])
         }
         return .record([

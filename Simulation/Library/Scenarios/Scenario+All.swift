@@ -162,7 +162,7 @@ extension Scenario {
             ) {
                 $0.acquire(0, at: 100)
                 $0.fault(.nodeClockJump, at: 900, nodes: [0, 1, 2], amount: 5_000)
-                $0.acquire(1, at: 1_200, wait: 500)
+                $0.acquire(1, at: 1_200, wait: 5_000)
             },
             Scenario(
                 "clock-jump-forward-within-a-second", summary: "the same, but both clients read the clocks just before",

@@ -13,6 +13,11 @@ extension Scenario {
                 grants: FaultSchedule.crowd, losses: 0, simulatedOnly: reason
             ) { $0.askAtOnce() },
             Scenario(
+                "burst-with-defaults",
+                summary: "slow nodes grant and renew many locks of a client with the default settings",
+                grants: FaultSchedule.crowd, losses: 0, simulatedOnly: reason
+            ) { $0.askWithDefaults() },
+            Scenario(
                 "many-leases",
                 summary: "leases that were acquired together are kept by nodes that cannot extend them together",
                 grants: FaultSchedule.crowd, losses: 0, simulatedOnly: reason
@@ -86,15 +91,21 @@ extension FaultSchedule {
         self = schedule
     }
 
-    /// Makes one client with a worker for each resource. Times are in milliseconds.
-    ///
-    /// - Parameter service: How long each node takes for a command, from `start` on.
-    private mutating func crowdNodes(service: Int64, from start: Double, for time: Int64 = 8_000, nodeTimeout: Int64) {
+    /// Makes one client with a worker for each resource.
+    private mutating func crowd() {
         options.clients = 1
         options.workersPerClient = Self.crowd
         options.resources = Self.crowd
-        options.inFlightLimit = 2
         options.hasCapacity = true
+        options.scripted = true
+    }
+
+    /// The same with slow nodes. Times are in milliseconds.
+    ///
+    /// - Parameter service: How long each node takes for a command, from `start` on.
+    private mutating func crowdNodes(service: Int64, from start: Double, for time: Int64 = 8_000, nodeTimeout: Int64) {
+        crowd()
+        options.inFlightLimit = 2
         options.nodeTimeout = SimulationOptions.milliseconds(nodeTimeout)
         options.ttl = SimulationOptions.milliseconds(6_000)
         // A lease is lost when it would be at risk by default: 0.9 s after its extension is due.
@@ -113,6 +124,13 @@ extension FaultSchedule {
 
     fileprivate mutating func askAtOnce() {
         crowdNodes(service: 10, from: 50, nodeTimeout: 100)
+        acquireOwn(0..<Self.crowd, at: 200)
+    }
+
+    fileprivate mutating func askWithDefaults() {
+        options = SimulationOptions()
+        crowd()
+        fault(.nodeSlow, at: 50, nodes: Array(0..<options.nodes), for: 8_000, amount: 10)
         acquireOwn(0..<Self.crowd, at: 200)
     }
 

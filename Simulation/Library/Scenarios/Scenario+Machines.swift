@@ -84,7 +84,7 @@ extension Scenario {
             ) { $0.stopHolder() },
             Scenario(
                 "machine-stopped-unnoticed", summary: "the same, but the wall clock is ignored",
-                expected: .violated(.clockWatch)
+                expected: .violated(.clockGain)
             ) {
                 $0.mutant = "client-gain-ignored"
                 $0.stopHolder()

@@ -71,6 +71,11 @@ extension Scenario {
                 $0.repeatFault(.nodeDeposed)
             },
             Scenario(
+                "cut-off-with-old-primary",
+                summary: "a job is cut off together with the old primary, and stops before a second job begins",
+                grants: 2, losses: 1
+            ) { $0.cutHolderOffWithOldPrimary() },
+            Scenario(
                 "failover-under-a-fleet", summary: "short-lived processes share one quarantine after a failover",
                 marks: [.quarantined],
                 simulatedOnly: "the processes of live runs stay"

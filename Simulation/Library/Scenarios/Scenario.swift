@@ -33,7 +33,7 @@ package struct Scenario: Sendable {
             if outcome.verdict != .inconclusive || !outcome.violations.contains(where: { oracles.contains($0.oracle) })
             {
                 faults.append("expected \(oracles.map(\.rawValue).joined(separator: " or ")); found \(found)")
-            } else if !outcome.breaches.contains(where: { $0.assumption == assumption }) {
+            } else if !outcome.violations.contains(where: { $0.excuse?.assumption == assumption }) {
                 faults.append("expected a broken assumption: \(assumption.rawValue)")
             }
         case .violated(let oracle):
@@ -57,6 +57,7 @@ extension Scenario {
         marks: [Mark] = [], seconds: Int64 = 8, simulatedOnly: String? = nil, _ make: (inout FaultSchedule) -> Void
     ) {
         var schedule = FaultSchedule(seed: 1)
+        schedule.options.shortenTimes()
         schedule.options.clients = 2
         schedule.options.scripted = true
         schedule.healAt = 0

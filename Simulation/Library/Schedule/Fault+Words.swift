@@ -41,6 +41,7 @@ extension Fault {
         case .linkDelay: "round trips between \(clients) and \(nodes) about \(size) longer for \(time)"
         case .linkLoss: "\(percent) of messages between \(clients) and \(nodes) lost for \(time)"
         case .linkReset: "connections between \(clients) and \(nodes) reset"
+        case .dialsFail: "new connections from \(clients) to \(nodes) failing for \(time)"
         case .partition:
             "\(clients) cut off from \(nodes) for \(time)"
                 + [.toNode: " (commands only)", .toClient: " (replies only)"][direction, default: ""]

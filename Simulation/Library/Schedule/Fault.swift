@@ -81,6 +81,8 @@ package struct Fault: Hashable, Sendable {
         case nodeWipe = "node-wipe"
         /// The process dies. After `duration`, a replica that was `amount` behind takes its place.
         case nodeSlowFailover = "node-slow-failover"
+        /// New connections from `clients` to `nodes` get no answer. Open ones go on working.
+        case dialsFail = "dials-fail"
     }
 
     /// The eviction policy of a node at its `maxmemory`: the settings of Redis' `maxmemory-policy`.
@@ -160,6 +162,8 @@ extension Fault.Kind {
     package var stopsNode: Bool {
         [.nodeKill, .nodePowerLoss, .nodeRestart, .nodeWipe, .nodeSlowFailover].contains(self)
     }
+    var pausesClient: Bool { [.clientPause, .clientSuspend, .clientStop].contains(self) }
+
     package enum Target: Sendable {
         case node
         case client
@@ -176,7 +180,7 @@ extension Fault.Kind {
         case .clientStop, .clientPause, .clientSuspend, .clientCrash, .clientShutdown, .clientClockJump,
             .clientClockRate, .clientBreak:
             .client
-        case .linkDelay, .linkLoss, .linkReset, .partition:
+        case .linkDelay, .linkLoss, .linkReset, .partition, .dialsFail:
             .link
         }
     }

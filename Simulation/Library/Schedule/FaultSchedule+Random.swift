@@ -11,28 +11,34 @@ extension FaultSchedule {
     {
         self.init(seed: seed)
         var random = Randomness(seed: seed, purpose: .options)
-        options = SimulationOptions(random: &random, profile: profile)
+        let hasDefaults = seed % 5 < Self.defaultSeedsOfFive
+        options.drawDeployment(&random)
+        if !hasDefaults { options.drawSettings(&random, profile: profile) }
+        // The default TTL is longer than the drawn ones, so the workload and the faults are slower too.
+        let pace: Int64 = hasDefaults ? 5 : 1
+        options.drawWorkload(&random, pace: pace)
         var fencing = Randomness(seed: seed, purpose: .fencing)
         options.drawFencing(&fencing)
-        options.drawSafeguards(seed)
         options.drawLimits(seed)
-        options.drawClients(seed, profile: profile)
+        if !hasDefaults { options.drawClients(seed, profile: profile) }
         if profile == .modes { options.drawUses(seed) }
         if profile == .stores { options.drawStores(seed) }
         if profile == .restarts { options.drawRestarts(seed) }
         try fit(&options)
         if profile == .rollout { options.drawRollout(seed) }
-        options.drawQuarantines(seed, profile: profile)
-        healAt = min(max(options.ttl * random.within(2...8), Self.shortestRun), Self.longestRun)
+        options.jobClients = Int(random.within(0...Int64(options.clients)))
+        healAt = min(max(options.ttl * random.within(2...8), Self.shortestRun), Self.longestRun * pace)
         // Some seeds have no faults, to check guarantees that hold only without faults, such as the limit on polling.
         // Order is such a guarantee, so the profile of the kinds of locks has more of them.
         if seed % (profile == .modes ? Self.seedsForOneQuiet / 16 : Self.seedsForOneQuiet) != 0 || profile == .fencing {
-            addFaults(profile)
+            addFaults(profile, pace: pace)
         }
         endAt = max(healAt, lastChange) + options.livenessBound + options.livenessBound / 2
         if profile == .fencing { fence(as: FencingSimulation(seed: seed)) }
     }
 
+    /// How many of five consecutive seeds have the library's default settings.
+    private static let defaultSeedsOfFive: UInt64 = 3
     private static let shortestRun = SimulationOptions.milliseconds(4_000)
     private static let longestRun = SimulationOptions.milliseconds(25_000)
 
@@ -43,11 +49,11 @@ extension FaultSchedule {
     /// prevents.
     private static let leftOut: Int64 = 650
 
-    private mutating func addFaults(_ profile: Profile) {
+    private mutating func addFaults(_ profile: Profile, pace: Int64) {
         for kind in profile.kinds {
             var random = Randomness(seed: seed, purpose: .faults, index: Fault.Kind.allCases.firstIndex(of: kind)!)
             guard !random.chance(perMille: Self.leftOut) else { continue }
-            let pause = random.within(500...4_000)
+            let pause = random.within(500...4_000) * pace
             var time = SimulationOptions.milliseconds(random.within(0...pause))
             while time < healAt {
                 add(kind, at: time, profile: profile, using: &random)
@@ -94,6 +100,9 @@ extension FaultSchedule {
     mutating func add(_ kind: Fault.Kind, at time: Int64, profile: Profile, using random: inout Randomness) {
         var fault = Fault(kind, at: time / 1_000 * 1_000)
         switch kind.target {
+        // The quarantine matters most when several nodes lose their data at once.
+        case .node where kind.stopsNode && options.hasDefaultSettings && random.chance(perMille: 250):
+            fault.nodes = Self.some(of: options.nodes, using: &random)
         case .node: fault.nodes = [Int(random.below(Int64(options.nodes)))]
         case .client: fault.clients = [Int(random.below(Int64(options.clients)))]
         case .link:
@@ -197,33 +206,45 @@ extension FaultSchedule {
 }
 
 extension SimulationOptions {
-    /// Draws every knob, because some bugs show only with two nodes, short TTLs and long delays together.
-    init(random: inout Randomness, profile: Profile) {
-        self.init()
+    mutating func drawDeployment(_ random: inout Randomness) {
         nodes = random.choose([5, 5, 5, 5, 3, 3, 3, 4, 7, 2, 1, 6])
         clients = random.choose([2, 2, 3, 3, 3, 4, 5])
         workersPerClient = random.choose([1, 1, 1, 2])
         resources = random.choose([1, 1, 1, 2])
         persistence = random.choose([.aofAlways, .aofAlways, .aofEverySecond, .snapshot, .none])
-        driftPartsPerMillion = random.choose([10_000, 10_000, 1_000, 50_000])
         delay = random.logarithmic(50_000...Self.milliseconds(4)) / 1_000 * 1_000
         jitter = random.choose([0, delay / 4, delay, delay * 3]) / 1_000 * 1_000
+        twoSites = random.chance(perMille: 200)
+        showsReplicas = random.chance(perMille: 500)
+    }
+
+    /// Draws every setting of the lock, because some bugs show only with two nodes, short TTLs and long delays together.
+    mutating func drawSettings(_ random: inout Randomness, profile: Profile) {
+        driftPartsPerMillion = random.choose([10_000, 10_000, 1_000, 50_000])
+        connectTimeout = Self.milliseconds(1_000)
         // The round trip must fit, otherwise every run would be an outage.
         nodeTimeout = Self.milliseconds(random.within(2...40)) + 8 * delay + 2 * jitter
         let shortest = max(nodeTimeout * 3, Self.milliseconds(100))
         ttl = random.logarithmic(shortest...max(shortest, Self.milliseconds(8_000))) / 1_000_000 * 1_000_000
         retryDelay = Self.milliseconds(random.within(5...150))
         retryJitter = max(Self.milliseconds(random.within(5...150)), 8 * delay)
-        twoSites = random.chance(perMille: 200)
-        autoRenewing = random.choose([0, 500, 1_000])
-        cancelled = random.choose([0, 50, 300])
-        hold = random.logarithmic(Self.milliseconds(50)...ttl * 2) / 1_000 * 1_000
-        think = random.choose([Self.milliseconds(20), Self.milliseconds(200), ttl]) / 1_000 * 1_000
-        wait = random.choose([0, ttl, ttl * 4]) / 1_000 * 1_000
         // Without a margin, a holder relies on its lease until the validity ends. This is the hardest case.
         lossMargin = random.choose([-1_000, 0, 0, ttl / 4]) / 1_000 * 1_000
-        drawRates(&random)
         fallbackDelay = Self.milliseconds(random.choose([200, 1_000, 1_000, 5_000]))
+        inFlightLimit = random.choose([0, 0, 0, 0, 1, 2])
+        watchesClocks = random.chance(perMille: 750)
+        let lengths = [Self.milliseconds(1_000), quarantine, coveringQuarantine]
+        quarantine = random.choose(profile == .restarts ? lengths : lengths + [0])
+        recovery = random.chance(perMille: 200) ? max(2 * quarantine, Self.milliseconds(2_000)) : coveringQuarantine
+    }
+
+    mutating func drawWorkload(_ random: inout Randomness, pace: Int64) {
+        autoRenewing = random.choose([0, 500, 1_000])
+        cancelled = random.choose([0, 50, 300])
+        hold = random.logarithmic(Self.milliseconds(50 * pace)...ttl * 2) / 1_000 * 1_000
+        think = random.choose([Self.milliseconds(20 * pace), Self.milliseconds(200 * pace), ttl]) / 1_000 * 1_000
+        wait = random.choose([0, ttl, ttl * 4]) / 1_000 * 1_000
+        drawRates(&random)
         foreignClients = random.choose([0, 0, 0, 0, 1])
         if random.chance(perMille: 200) { workersPerClient = 4 }
     }
@@ -248,13 +269,6 @@ extension SimulationOptions {
         wallSkew = random.chance(perMille: 500) ? apart : 0
     }
 
-    /// Draws the safeguards against nodes that lose keys and clocks that jump. Usually they are on.
-    mutating func drawSafeguards(_ seed: UInt64) {
-        var random = Randomness(seed: seed, purpose: .options, index: 1)
-        quarantine = random.choose([-1_000, -1_000, -1_000, 0])
-        watchesClocks = random.chance(perMille: 750)
-    }
-
     /// Draws the less usual parameters of requests. Half of the runs leave out each of them.
     mutating func drawLimits(_ seed: UInt64) {
         var random = Randomness(seed: seed, purpose: .options, index: 2)
@@ -263,30 +277,15 @@ extension SimulationOptions {
         otherExtensions = random.choose([0, 0, 300, 1_000])
         bodies = random.choose([0, 500, 1_000])
         logTime = random.choose([0, Self.milliseconds(random.within(1...2_000))])
-        inFlightLimit = random.choose([0, 0, 0, 0, 1, 2])
     }
 
     /// Draws few nodes, as most users have, and long holds. In half of the runs, all clients but the first are short-lived.
     mutating func drawRestarts(_ seed: UInt64) {
         var random = Randomness(seed: seed, purpose: .options, index: 6)
         nodes = random.choose([1, 1, 3, 5])
-        quarantine = -1_000
         nodeRates = Array(nodeRates.prefix(nodes))
         hold = ttl * random.within(1...6)
         if random.chance(perMille: 500) { processLifetime = Self.milliseconds(random.within(200...1_000)) }
-    }
-
-    /// Draws the times of the quarantine. A short one has an exception to the guarantee, so only profiles about lost data have it.
-    mutating func drawQuarantines(_ seed: UInt64, profile: Profile) {
-        var random = Randomness(seed: seed, purpose: .options, index: 9)
-        showsReplicas = random.chance(perMille: 500)
-        guard quarantine < 0, profile.forgets || profile == .restarts, random.chance(perMille: 667) else { return }
-        quarantine = Self.milliseconds(random.choose([1_000, 1_000, 3_000]))
-        jobClients = Int(random.within(0...Int64(clients)))
-        if random.chance(perMille: 200) { recovery = 2 * quarantine }
-        for index in clientSettings.indices where random.chance(perMille: 300) {
-            clientSettings[index].quarantine = random.choose([Self.milliseconds(1_000), coveringQuarantine])
-        }
     }
 
     /// Draws one to four resources, and how each is used.
@@ -351,5 +350,8 @@ extension ClientSettings {
             fallbackDelay = microseconds(random.within(simulation.fallbackDelay / 4...simulation.fallbackDelay))
         }
         if random.chance(perMille: 200) { driftPartsPerMillion = random.choose([1_000, 20_000, 50_000, 100_000]) }
+        if random.chance(perMille: 200) {
+            quarantine = random.choose([SimulationOptions.milliseconds(1_000), simulation.coveringQuarantine])
+        }
     }
 }

@@ -31,7 +31,7 @@ extension SimulationOptions {
     mutating func drawStores(_ seed: UInt64) {
         var random = Randomness(seed: seed, purpose: .options, index: 5)
         stores = (0..<nodes).map { _ in random.choose([.redis, .redis, .postgresql, .mariadb, .etcd]) }
-        nodeTimeout += 4 * Self.transactionTime
+        if !hasDefaultSettings { nodeTimeout += 4 * Self.transactionTime }
         keepStores()
     }
 

@@ -16,9 +16,9 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
     /// In addition to the faults that the algorithm must withstand, a change of the list of nodes while the clients
     /// run.
     case rollout
-    /// Only faults that the algorithm must withstand, in runs where resources are used in all ways, side by side.
+    /// The tolerated faults and failovers, in runs where resources are used in all ways, side by side.
     case modes
-    /// Only faults that the algorithm must withstand, in runs where some nodes are PostgreSQL, MariaDB or etcd.
+    /// The tolerated faults and failovers, in runs where some nodes are PostgreSQL, MariaDB or etcd.
     case stores
     /// Restarts, failovers and deposed primaries with the quarantine on. In half of the runs, processes are short-lived.
     case restarts
@@ -33,12 +33,16 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
         ]
         let clock: [Fault.Kind] = [.nodeClockStrobe, .clientStop]
         let amnesia: [Fault.Kind] = [
-            .nodeFlush, .nodeEvict, .nodeFailover, .nodeSettings, .nodeReplica, .nodeRestore, .nodeDeposed,
+            .nodeFlush, .nodeEvict, .nodeFailover, .nodeSettings, .nodeReplica, .nodeRestore, .nodeDeposed, .dialsFail,
         ]
         return switch self {
-        case .tolerated, .fencing, .modes, .stores: tolerated
+        case .tolerated, .fencing: tolerated
+        case .modes, .stores: tolerated + [.nodeFailover, .nodeDeposed]
         case .restarts:
-            [.nodeKill, .nodeFailover, .nodeReplica, .nodeDeposed, .nodePowerLoss, .clientPause, .partition]
+            [
+                .nodeKill, .nodeFailover, .nodeReplica, .nodeDeposed, .nodePowerLoss, .clientPause, .partition,
+                .dialsFail,
+            ]
         case .operators: tolerated + [.clientBreak]
         // The new nodes do not know tokens that are ahead of the clocks, until the lock is acquired on them.
         case .rollout: tolerated.filter { ![.nodeBadCounter, .nodeForgetCounters, .clientClockJump].contains($0) }

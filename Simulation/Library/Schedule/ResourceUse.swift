@@ -17,6 +17,13 @@ package enum ResourceUse: String, Hashable, Sendable, CaseIterable {
 extension SimulationOptions {
     package func use(of resource: Int) -> ResourceUse { resource < uses.count ? uses[resource] : .plain }
 
+    /// How many clients can hold the resource, unless they are readers.
+    func capacity(of resource: Int) -> Int { use(of: resource) == .permits ? permits : 1 }
+
+    func wantsToken(_ client: Int, for resource: Int) -> Bool {
+        client < fencedClients && [.plain, .several].contains(use(of: resource))
+    }
+
     /// The resources that are locked together.
     var together: [Int] { uses.indices.filter { uses[$0] == .several } }
 

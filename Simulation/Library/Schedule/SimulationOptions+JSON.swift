@@ -15,8 +15,8 @@ extension SimulationOptions {
             "foreign_clients": foreignClients == 0 ? nil : JSON(foreignClients),
             "drift_ppm": .number(driftPartsPerMillion),
             "loss_margin_us": lossMargin < 0 ? nil : time(lossMargin),
-            "quarantine_us": quarantine < 0 ? nil : time(quarantine), "clock_watch": .bool(watchesClocks),
-            "recovery_us": recovery > 0 ? time(recovery) : nil, "job_clients": jobClients > 0 ? JSON(jobClients) : nil,
+            "quarantine_us": time(quarantine), "clock_watch": .bool(watchesClocks),
+            "recovery_us": time(recovery), "job_clients": jobClients > 0 ? JSON(jobClients) : nil,
             "shows_replicas": showsReplicas ? .bool(true) : nil,
             "process_lifetime_us": processLifetime == 0 ? nil : time(processLifetime), "delay_us": time(delay),
             "jitter_us": time(jitter), "two_sites": .bool(twoSites), "self_extending_per_mille": .number(autoRenewing),
@@ -68,7 +68,7 @@ extension SimulationOptions {
         foreignClients = Int(try record.optionalNumber("foreign_clients", in: 0...64) ?? 0)
         try set(&lossMargin, "loss_margin_us")
         try set(&quarantine, "quarantine_us")
-        guard quarantine <= 0 || quarantine >= Self.milliseconds(1_000) else {
+        guard quarantine == 0 || quarantine >= Self.milliseconds(1_000) else {
             throw ScheduleError("\"quarantine_us\" must be 0 for none, or at least 1000000")
         }
         try set(&recovery, "recovery_us")

@@ -15,32 +15,21 @@ extension SimulationOptions {
             + Self.milliseconds(3)
     }
 
-    /// The quarantine of requests, unless their client has its own; zero for none.
-    package var quarantineLength: Int64 { quarantine < 0 ? coveringQuarantine : quarantine }
-
-    var recoveryLength: Int64 {
-        guard recovery == 0 else { return recovery }
-        return toleratesAmnesia ? coveringQuarantine : ttl
-    }
+    package func runsJobs(_ client: Int) -> Bool { client < jobClients }
 
     package func quarantineTimes(of client: Int) -> QuarantineTimes {
         let own = toleratesAmnesia ? settings(of: client)?.quarantine : QuarantineTimes.standard.shortest.count
-        let short = own ?? quarantineLength
-        let recovery = toleratesAmnesia ? max(short, recoveryLength) : recoveryLength
+        let short = own ?? quarantine
+        let recovery = toleratesAmnesia ? max(short, recovery) : recovery
         var times = QuarantineTimes(short: Nanoseconds(short), long: Nanoseconds(recovery))
         times.job = Nanoseconds(own ?? recovery)
         return times
     }
 
-    var shortestQuarantine: Int64 { clientSettings.reduce(quarantineLength) { min($0, $1.quarantine ?? $0) } }
-
-    /// Whether a lease can outlast the quarantine of some client.
-    var hasShortQuarantine: Bool { toleratesAmnesia && shortestQuarantine < coveringQuarantine }
-
     /// The longest that a quarantine or a recovery may last, with a margin for any drift that a client allows for.
     var longestQuarantine: Int64 {
         guard toleratesAmnesia else { return 0 }
-        return clientSettings.reduce(max(quarantineLength, recoveryLength)) { max($0, $1.quarantine ?? 0) } / 5_000
+        return clientSettings.reduce(max(quarantine, recovery)) { max($0, $1.quarantine ?? 0) } / 5_000
             * 6_000
     }
 }

@@ -1,8 +1,9 @@
+import RedlockCore
 internal import RedlockJSON
 
 /// The parameters of a run: everything about a run except the faults and the random numbers.
 ///
-/// Times are in nanoseconds here, and in whole microseconds in JSON.
+/// The settings of the lock default to the library's. Times are in nanoseconds here, and in whole microseconds in JSON.
 package struct SimulationOptions: Hashable, Sendable {
     /// How a node persists its keys over a restart.
     package enum Persistence: String, Hashable, Sendable, CaseIterable {
@@ -32,11 +33,11 @@ package struct SimulationOptions: Hashable, Sendable {
     /// The time between two snapshots of a node with `rdb`.
     package var snapshotPeriod = milliseconds(5_000)
 
-    package var ttl = milliseconds(2_000)
-    package var nodeTimeout = milliseconds(50)
-    package var connectTimeout = milliseconds(1_000)
-    package var retryDelay = milliseconds(50)
-    package var retryJitter = milliseconds(50)
+    package var ttl = milliseconds(30_000)
+    package var nodeTimeout = milliseconds(500)
+    package var connectTimeout = milliseconds(2_000)
+    package var retryDelay = milliseconds(100)
+    package var retryJitter = milliseconds(100)
     package var fallbackDelay = milliseconds(1_000)
     /// The least in-flight limit of a client for a node, in commands; zero for the library's. The greatest keeps its ratio to it.
     package var inFlightLimit = 0
@@ -50,10 +51,10 @@ package struct SimulationOptions: Hashable, Sendable {
     /// How long before the end of a lease its loss is reported; negative for the library's default.
     package var lossMargin: Int64 = -1_000
 
-    /// The quarantine of requests; zero for none, negative for one that covers the ``ttl``.
-    package var quarantine: Int64 = -1_000
-    /// The recovery time, which is also the quarantine of jobs; zero for one that covers the ``ttl``.
-    package var recovery: Int64 = 0
+    /// The quarantine of requests; zero for none.
+    package var quarantine = QuarantineTimes.standard.request.count
+    /// The recovery time, which is also the quarantine of jobs.
+    package var recovery = QuarantineTimes.standard.recovery.count
     /// How many clients, starting with the first, run jobs.
     package var jobClients = 0
     /// Whether Redis nodes show that their replica follows them, so that clients rarely dial for a confirmation.
@@ -121,6 +122,26 @@ package struct SimulationOptions: Hashable, Sendable {
 
     package static func milliseconds(_ count: Int64) -> Int64 { count * 1_000_000 }
 
+    /// Whether every client has the library's default settings.
+    package var hasDefaultSettings: Bool {
+        let settings: [KeyPath<Self, Int64>] = [
+            \.ttl, \.nodeTimeout, \.connectTimeout, \.retryDelay, \.retryJitter, \.fallbackDelay,
+            \.driftPartsPerMillion, \.lossMargin, \.quarantine, \.recovery,
+        ]
+        return settings.allSatisfy { self[keyPath: $0] == Self()[keyPath: $0] } && watchesClocks && inFlightLimit == 0
+            && clientSettings.isEmpty
+    }
+
+    /// Sets a short TTL, with timeouts and a recovery to match, for runs that must be quick on real servers too.
+    package mutating func shortenTimes(ttl: Int64 = milliseconds(2_000)) {
+        self.ttl = ttl
+        nodeTimeout = Self.milliseconds(50)
+        connectTimeout = Self.milliseconds(1_000)
+        retryDelay = Self.milliseconds(50)
+        retryJitter = Self.milliseconds(50)
+        recovery = coveringQuarantine
+    }
+
     package var quorum: Int { nodes / 2 + 1 }
     package var workers: Int { clients * workersPerClient }
 
@@ -142,7 +163,8 @@ package struct SimulationOptions: Hashable, Sendable {
     /// How long a wanted resource may stay free after the end of all faults. A node that came back, or whose clock
     /// jumped, may be quarantined for the recovery time, from the probe that shows it.
     package var livenessBound: Int64 {
-        2 * ttl + max(longestQuarantine, ttl) + Self.milliseconds(1_000) + reconnectBound + 3 * fallbackDelay + 20
+        2 * ttl + max(longestQuarantine, recovery, ttl) + Self.milliseconds(1_000) + reconnectBound + 3 * fallbackDelay
+            + 20
             * (retryDelay + retryJitter + nodeTimeout) + Self.milliseconds(2_000)
             // After a restart, an etcd keeps the keys for a whole TTL more.
             + (has(.etcd) ? ttl + Self.overtimeInEtcd : 0)

@@ -16,11 +16,8 @@ struct EventQueue: Sendable {
         /// A request is cancelled because the worker does not want to wait any longer; a worker and the request's
         /// number.
         case cancel
-        /// A lease may have expired; the index of the lease.
-        case leaseEnd
-        /// Checks whether an attempt that is over left keys behind; an attempt.
-        case orphanCheck
-        case clockCheck
+        /// A monitor of the checker has planned a check; a lease or an attempt.
+        case check
         case faultBegin
         case faultEnd
         /// A node's clock jumps forward and back.
@@ -30,15 +27,12 @@ struct EventQueue: Sendable {
         /// The fault phase is over.
         case heal
         case end
-        /// The wall clock of a client's virtual machine is corrected after a stop. This case and later ones are at the
-        /// end, so that the hashes of older schedules stay the same.
+        /// The wall clock of a client's virtual machine is corrected after a stop.
         case wallClockCorrected
         /// A client's process is replaced by one with the next lists of nodes.
         case nextLists
         /// A short-lived process ends, and another begins.
         case lifetimeOver
-        /// A request of a ``Load`` reaches the service; a resource.
-        case requestArrival
     }
 
     struct Item: Sendable {

@@ -82,6 +82,7 @@ extension Faults {
         case .linkDelay: network.links[link].extraDelay += fault.amount
         case .linkLoss: network.links[link].loss += fault.amount
         case .linkReset: cluster.reset(link, network: &network, timeline: &timeline)
+        case .dialsFail: network.links[link].blocksDials += 1
         case .partition: network.block(link, direction: fault.direction)
         default: preconditionFailure("\(fault.kind) is no fault of a link")
         }
@@ -91,6 +92,7 @@ extension Faults {
         switch fault.kind {
         case .linkDelay: network.links[link].extraDelay -= fault.amount
         case .linkLoss: network.links[link].loss -= fault.amount
+        case .dialsFail: network.links[link].blocksDials -= 1
         case .partition: network.unblock(link, direction: fault.direction, timeline: &timeline)
         default: break
         }

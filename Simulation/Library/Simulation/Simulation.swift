@@ -100,13 +100,13 @@ package struct Simulation {
         case .strobe: faults.strobe(subject, count: event.number, cluster: &cluster, timeline: &timeline)
         case .heal: timeline.record(.healed)
         case .end: timeline.isOver = true
-        // Only the checker's own queue has these.
-        case .leaseEnd, .orphanCheck, .clockCheck, .requestArrival: break
+        // Only the queues of the checker have these.
+        case .check: break
         }
     }
 
     private mutating func finish() {
-        if clients.mutant?.isCanary == true { timeline.record(.canary) }
+        if clients.mutant?.isCanary == true { timeline.record(.failure(.canary, "the canary always fails")) }
         timeline.finish()
         // Two runs are the same only if they also made the same number of random draws.
         for random in network.random { timeline.mix(random.state, 1) }

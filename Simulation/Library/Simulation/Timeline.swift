@@ -20,7 +20,7 @@ struct Timeline: Sendable {
     }
 
     /// Whether a guarantee is violated that no broken assumption explains.
-    var isViolated: Bool { checker.findings.isViolated }
+    var isViolated: Bool { checker.findings.hasBug }
 
     // MARK: Events
 
@@ -48,7 +48,7 @@ struct Timeline: Sendable {
     @inline(__always)
     mutating func record(_ what: HistoryRecord.What) {
         checker.take(HistoryRecord(what, at: now))
-        if isTracing { takeTrace() }
+        if isTracing { records += checker.takeTrace() }
     }
 
     mutating func mark(_ mark: Mark) {
@@ -80,13 +80,9 @@ struct Timeline: Sendable {
     /// Lets the checker finish, and completes the outcome.
     mutating func finish() {
         checker.finish(at: now)
-        if isTracing { takeTrace() }
+        if isTracing { records += checker.takeTrace() }
         outcome.take(checker.findings)
         outcome.duration = now
     }
 
-    private mutating func takeTrace() {
-        records += checker.trace
-        checker.trace.removeAll(keepingCapacity: true)
-    }
 }

@@ -15,6 +15,7 @@ struct LiveReadingTests {
         var probes: [[LiveHistory.Probe]] = Array(repeating: [], count: 5)
 
         init() {
+            schedule.options.shortenTimes()
             schedule.options.clients = 2
             schedule.options.scripted = true
         }
@@ -45,8 +46,8 @@ struct LiveReadingTests {
             }
         }
 
-        mutating func breach(_ assumption: Assumption, at: Int64) {
-            records.append(LiveRecord(.breach(assumption.rawValue), at: time(at)))
+        mutating func add(_ content: LiveRecord.Content, at: Int64) {
+            records.append(LiveRecord(content, at: time(at)))
         }
 
         func verdict() -> LiveVerdict {
@@ -77,11 +78,34 @@ struct LiveReadingTests {
         var story = Self.twoHolders(second: 2_079)
         #expect(story.verdict().outcome.worst?.oracle == .overlap)
         #expect(story.verdict().outcome.verdict == .violated)
-        story.breach(.clockSteps, at: 3_000)
+        story.add(.clockSet(node: 0, by: Self.time(500)), at: 3_000)
         #expect(story.verdict().outcome.verdict == .violated, "what breaks later explains nothing")
-        story.breach(.clockSteps, at: 1_000)
+        story.add(.clockSet(node: 0, by: Self.time(500)), at: 1_000)
         #expect(story.verdict().outcome.verdict == .inconclusive)
-        #expect(story.verdict().outcome.worst?.violatedAssumption?.assumption == .clockSteps)
+        #expect(story.verdict().outcome.worst?.excuse?.assumption == .clockSteps)
+    }
+
+    @Test(
+        "a restart excuses an overlap only if it took the keys of a holder that could not restore them in the quarantine"
+    )
+    func restart() {
+        func verdict(lostAt: Int64, survivors: [Int] = [], isPaused: Bool = true) -> Verdict {
+            var story = Story()
+            story.schedule.options = SimulationOptions()
+            if isPaused { story.schedule.faults = [Fault(.clientPause, at: 0, clients: [0], for: Self.time(9_000))] }
+            story.attempt("a", client: 0, at: 3_995)
+            story.report(.granted, client: 0, at: 4_000, value: 33_000)
+            story.key("a", nodes: survivors, at: 4_010)
+            for node in 0..<5 where !survivors.contains(node) { story.add(.keysLost(node, isSeen: true), at: lostAt) }
+            story.attempt("b", client: 1, at: 8_495)
+            story.report(.granted, client: 1, at: 8_500, value: 38_000)
+            return story.verdict().outcome.verdict
+        }
+        #expect(verdict(lostAt: 5_000) == .inconclusive)
+        #expect(verdict(lostAt: 500) == .violated, "before the lock was taken")
+        #expect(verdict(lostAt: 6_000) == .violated, "granted in the quarantine")
+        #expect(verdict(lostAt: 5_000, survivors: [0]) == .violated)
+        #expect(verdict(lostAt: 5_000, isPaused: false) == .violated)
     }
 
     @Test("a release, a loss or death ends the belief of a client", arguments: ["release", "loss", "death"])
@@ -133,7 +157,7 @@ struct LiveReadingTests {
         story.records.removeLast()
         story.report(.written, client: 0, at: 2_300, value: 1_000, other: 1_000)
         #expect(story.verdict().outcome.verdict == .inconclusive)
-        #expect(story.verdict().outcome.worst?.violatedAssumption?.assumption == .promptWrites)
+        #expect(story.verdict().outcome.worst?.excuse?.assumption == .promptWrites)
     }
 
     @Test("fencing tokens rise, and the resource uses them to refuse a late write")

@@ -59,6 +59,6 @@ struct ObstacleTests {
         #expect(ClientConfiguration(json: own.json) == own)
         #expect(options.asSeen(by: 0).ttl == SimulationOptions.milliseconds(500))
         let other = ClientConfiguration(options, client: 1)
-        #expect(other.quarantine == options.quarantineLength)
+        #expect(other.quarantine == options.quarantine)
     }
 }

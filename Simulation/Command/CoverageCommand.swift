@@ -1,0 +1,30 @@
+import RedlockCommandSupport
+import RedlockSimulation
+
+/// `coverage`: a check that never runs under the shipped defaults says nothing about the product.
+enum CoverageCommand {
+    static let subcommand = Subcommand(
+        "coverage", summary: "checks that every invariant is exercised with the library's default settings",
+        options: [.init("seeds", value: .text("N"), help: "most seeds of each profile (100)")],
+        run: { try run(seeds: $0.number("seeds", 0...1_000_000, otherwise: 100)).rawValue })
+
+    private static func run(seeds: Int) -> ExitCode {
+        var missing = Oracle.allCases.filter { $0 != .canary }
+        var totals = SweepTotals()
+        func run(_ schedules: [FaultSchedule]) {
+            for schedule in schedules where schedule.options.hasDefaultSettings { Sweep.run(schedule, into: &totals) }
+            missing.removeAll { totals.checked(by: $0) > 0 }
+        }
+        run(Scenario.all.map(\.schedule))
+        for seed in 0..<UInt64(seeds) where !missing.isEmpty {
+            run(Profile.allCases.map { FaultSchedule(random: seed, profile: $0) })
+        }
+        let runs = "\(Format.count(totals.runs, "run")) with the default settings"
+        guard missing.isEmpty else {
+            Console.say("\(runs) never exercised: \(missing.map(\.rawValue).joined(separator: ", "))")
+            return .inconclusive
+        }
+        Console.say("\(runs) exercised every invariant.")
+        return .asExpected
+    }
+}

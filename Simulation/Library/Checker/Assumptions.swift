@@ -1,0 +1,263 @@
+import RedlockCore
+
+// Everything that the checker excuses, in the order of docs/guarantees.md.
+//
+// The rule: *a fault excuses a violation only with evidence that the fault caused it.* For a second holder, the evidence is a key of
+// that very lease which a node had promised to keep, and gave to that very competitor; see ``Promise``. The validity of a lease and
+// the quarantine have invariants of their own, which nothing excuses.
+
+/// What the guarantees assume. The simulator neither moves an address to an unrelated server nor lets nodes lie, so those two
+/// assumptions of docs/guarantees.md have no case.
+package enum Assumption: String, Hashable, Sendable, CaseIterable {
+    // One holder at a time
+    case clockRates = "bounded-drift"
+    case clockSteps = "no-clock-jump"
+    case memory = "keys-kept"
+    case record = "data-loss-visible"
+    case onePrimary = "one-primary"
+    case oneNodeList = "same-nodes"
+    case bootClocks = "client-clock-runs"
+    // A holder learns of a loss in advance
+    case promptWrites = "no-pause-before-write"
+    // Restarts and failovers
+    case reclaim = "reclaim-in-time"
+    // A job runs once
+    case jobRecords = "job-records-kept"
+    // Fencing tokens rise
+    case fencingCounters = "fencing-counters-kept"
+
+    /// What has happened if the assumption is broken, and what prevents it.
+    package var breachDescription: String {
+        switch self {
+        case .clockRates: "Clock rates differed by more than the drift factor allows."
+        case .clockSteps:
+            "A node's clock jumped forward, so keys expired early. Only a fencing token makes this harmless."
+        case .memory:
+            "A node lost a key before it expired, in a restart or a failover without the quarantine, or by an eviction."
+        case .record:
+            "A node lost its data, and clients could not tell when: its clock jumped, or it hides its identity."
+        case .onePrimary: "An old primary went on granting after a failover."
+        case .oneNodeList: "Clients used different servers for the same lock."
+        case .bootClocks: "The holder's clock stood still while its virtual machine was stopped."
+        case .promptWrites: "The holder was paused between its check and its write. Only a fencing token prevents this."
+        case .reclaim:
+            "Nodes lost the holder's key, and the holder did not restore it within the quarantine. A quarantine of the "
+                + "TTL plus 1 % and 5 s prevents this."
+        case .jobRecords: "Nodes lost the record of a job, or a minimum hold. The quarantine protects neither."
+        case .fencingCounters: "Nodes lost their fencing counters, and a client's wall clock was behind the last token."
+        }
+    }
+}
+
+/// Why a violation is no bug.
+package struct Excuse: Hashable, Sendable {
+    package let assumption: Assumption
+    /// What happened to which keys, as a sentence without its full stop.
+    package let evidence: String
+    /// The grant that the guarantee does not cover.
+    let lease: Int
+}
+
+/// A broken assumption, and what shows it.
+private typealias Breach = (assumption: Assumption, evidence: String)
+
+// MARK: - One holder at a time
+
+extension RunState {
+    /// Why two leases that exclude each other could both be granted. Every node that has granted both needs a cause.
+    func excuse(forOverlapOf earlier: ObservedLease, with later: ObservedLease) -> Excuse? {
+        if !options.views.isEmpty, clients[earlier.client].nodes != clients[later.client].nodes {
+            return Excuse([(.oneNodeList, "\(earlier.holder) and \(later.holder) have different nodes")], for: earlier)
+        }
+        guard evidence == .everything else {
+            return excuse(forLiveOverlapOf: earlier, with: later) ?? excuse(forLiveOverlapOf: later, with: earlier)
+        }
+        let grants = promises.doubleGrants(between: earlier.attempt, and: later.attempt)
+        guard grants.allSatisfy({ $0.isByDeposed || hasCause($0.key) }) else { return nil }
+        let breaches = grants.compactMap { grant in
+            grant.isByDeposed
+                ? (.onePrimary, "the old primary of \(node: grant.key.node) granted to \(client: grant.key.competitor)")
+                : breach(behind: grant.key)
+        }
+        return Excuse(breaches, for: earlier)
+    }
+
+    /// A live run shows no votes, and its readings of the keys may be a moment old. So any node may have voted for both leases, unless
+    /// the quarantine or a surviving key rules that out.
+    private func excuse(forLiveOverlapOf holder: ObservedLease, with competitor: ObservedLease) -> Excuse? {
+        let client = clients[holder.client]
+        let moment = min(competitor.grantedAt, holder.end - 1)
+        let isExposed = client.margin(without: freeNodes(despite: holder, for: competitor.client, at: moment)) <= 0
+        let keys = client.nodes.map { missingKey(of: holder, on: $0, for: competitor.client, at: moment) }
+        return Excuse(keys.compactMap(breach).filter { isExposed || $0.assumption != .reclaim }, for: holder)
+    }
+
+    /// Why the competitor could have these nodes while the lease is valid. The keys that faults took must make the difference.
+    func excuse(forMarginOf lease: ObservedLease, without free: NodeSet, for competitor: Int, at moment: Int64)
+        -> Excuse?
+    {
+        let taken = free.map { missingKey(of: lease, on: $0, for: competitor, at: moment) }.filter(hasCause)
+        guard clients[lease.client].margin(without: free.subtracting(NodeSet(taken.map(\.node)))) > 0 else {
+            return nil
+        }
+        return Excuse(taken.compactMap(breach), for: lease)
+    }
+
+    private func hasCause(_ key: MissingKey) -> Bool {
+        key.timeLeft > 0 && key.promise.loss != nil || breach(behind: key) != nil
+    }
+
+    /// The broken assumption that let the competitor have this key.
+    private func breach(behind key: MissingKey) -> Breach? {
+        guard key.timeLeft > 0 else { return nil }
+        let node = "\(node: key.node)"
+        let subject = "the key of \(client: key.holder)"
+        let since = key.promise.madeAt
+        let loss = "\(node) lost \(subject)\(cause(ofLossOn: key.node, by: key.at))"
+        if ratesDifferedAt >= since {
+            return (
+                .clockRates, "\(node) lacked \(subject) \(Format.measured(key.timeLeft)) early, by the holder's clock"
+            )
+        }
+        if case let gain = nodes[key.node].clockGain(since: since), gain >= key.timeLeft {
+            return (
+                .clockSteps, "\(subject) expired on \(node), whose clock was set forward by \(Format.measured(gain))"
+            )
+        }
+        if key.promise.loss == .unseen || key.promise.loss == .restart && !options.toleratesAmnesia {
+            return (.memory, loss)
+        }
+        if key.promise.loss == .restart, isConcealed(key) { return (.record, loss) }
+        if clients[key.holder].stoppedUntil >= since {
+            return (.bootClocks, "\(node) lacked \(subject) after the holder's machine was stopped")
+        }
+        return failedReclaim(of: key).map { (.reclaim, "\(loss), \($0)") }
+    }
+
+    /// Whether the node hid its loss of data from the competitor, or a step of its clock has ended the quarantine early.
+    private func isConcealed(_ key: MissingKey) -> Bool {
+        guard let loss = key.dataLoss, key.standing != .quarantined else { return false }
+        return loss.isHidden[key.competitor]
+            || key.at - loss.noticedAt < key.quarantine && nodes[key.node].clockGain(since: loss.noticedAt) > 0
+    }
+
+    /// The last fault that can have taken data from the node, in parentheses.
+    private func cause(ofLossOn node: Int, by moment: Int64) -> String {
+        let fault = faults.last {
+            $0.at <= moment && ($0.kind == .clientBreak || $0.kind.takesData && $0.nodes.contains(node))
+        }
+        return fault.map { " (at \(Format.seconds($0.at)): \($0.sentence))" } ?? ""
+    }
+}
+
+// MARK: - A holder learns of a loss in advance
+
+extension RunState {
+    /// Why a write that leaves its process now may arrive after its lease.
+    func excuse(forWriteOf lease: ObservedLease, plannedAt: Int64, isHeldUp: Bool) -> Excuse? {
+        if isHeldUp { return Excuse([(.promptWrites, "the network delayed the write")], for: lease) }
+        // A real process is never exactly on time.
+        guard now - plannedAt > (evidence == .probes ? 5 * Format.millisecond : 0) else { return nil }
+        let delay = "\(lease.holder) was paused, and sent its write \(Format.measured(now - plannedAt)) late"
+        return Excuse([(.promptWrites, delay)], for: lease)
+    }
+}
+
+// MARK: - Restarts and failovers
+
+extension RunState {
+    /// The nodes that lack the key of a lease, and whose grants the competitor may count.
+    func freeNodes(despite lease: ObservedLease, for competitor: Int, at moment: Int64) -> NodeSet {
+        let all = clients[lease.client].nodes
+        let lacking = all.filter {
+            nodes[$0].isUp && !nodes[$0].isReplica && !hasKey(of: lease.attempt, on: $0, at: moment)
+        }
+        let granting = lacking.filter { standing(of: $0, for: competitor, at: moment) != .quarantined }
+        return granting == all ? all : granting.filter { standing(of: $0, for: competitor, at: moment) == .trusted }
+    }
+
+    /// Why the holder could not restore a lost key before the competitor's quarantine ended; nil if it could have.
+    private func failedReclaim(of key: MissingKey) -> String? {
+        guard key.promise.loss == .restart, key.standing != .quarantined, let loss = key.dataLoss else { return nil }
+        let end = loss.noticedAt + key.quarantine
+        return obstacle(toReclaiming: key, during: loss.noticedAt...end).map {
+            "and the holder could not restore it before the quarantine ended at \(Format.seconds(end)) (\($0))"
+        }
+    }
+
+    private func obstacle(toReclaiming key: MissingKey, during quarantine: ClosedRange<Int64>) -> String? {
+        let fault = faults.first { $0.separates(key.holder, from: key.node) && quarantine.overlaps($0.at...$0.end) }
+        if let fault { return "at \(Format.seconds(fault.at)): \(fault.sentence)" }
+        if key.promise.isRepairRefused { return "the node had another client's key" }
+        if key.grantedAt > quarantine.lowerBound { return "its attempt was still under way" }
+        let toReconnect = options.nodeTimeout(of: key.holder) + options.connectTimeout
+        let isSlow = key.quarantine < max(clients[key.holder].quarantineTimes.reaction.count, toReconnect)
+        return isSlow ? "its own quarantine or timeouts are longer" : nil
+    }
+}
+
+extension Fault {
+    /// Whether the fault can keep the client from setting a key on the node, or from seeing that it has to.
+    fileprivate func separates(_ client: Int, from node: Int) -> Bool {
+        switch kind {
+        case _ where kind.pausesClient: clients.contains(client)
+        case .partition, .dialsFail, .linkDelay, .linkLoss, .linkReset: clients.contains(client) && nodes.contains(node)
+        case .nodePause, .nodeSlow, .fsyncStall, .nodeErrors, .nodeMemory, .nodeInfoDenied, .nodeHandshake:
+            nodes.contains(node)
+        default: false
+        }
+    }
+}
+
+extension Fault.Kind {
+    fileprivate var takesData: Bool {
+        stopsNode
+            || [.nodeFlush, .nodeEvict, .nodeMemory, .nodeFailover, .nodeReplica, .nodeDeposed, .nodeRestore].contains(
+                self)
+    }
+}
+
+// MARK: - A job runs once
+
+extension RunState {
+    /// Why a holder did not find a record or a minimum hold. A quorum must lack it, and the nodes that lost it must make the difference.
+    func excuse(for lease: ObservedLease, missing subject: String, on lacking: NodeSet, lostBy losers: NodeSet)
+        -> Excuse?
+    {
+        let client = clients[lease.client]
+        guard client.isQuorum(lacking), !client.isQuorum(lacking.subtracting(losers)) else { return nil }
+        let breaches = lacking.intersection(losers).map {
+            (Assumption.jobRecords, "\(node: $0) lost \(subject)\(cause(ofLossOn: $0, by: now))")
+        }
+        return Excuse(breaches, for: lease)
+    }
+}
+
+// MARK: - Fencing tokens rise
+
+extension RunState {
+    /// Why a lease's token is not above an earlier one. A node of every quorum knows the earlier token unless nodes have lost it, and a
+    /// client proposes at least what its wall clock reads.
+    func excuse(forTokenOf lease: ObservedLease, notAbove earlier: ObservedLease, lostBy losers: NodeSet) -> Excuse? {
+        if let excuse = excuse(forOverlapOf: earlier, with: lease), excuse.assumption == .oneNodeList { return excuse }
+        let wall = lease.request.wall?.microseconds ?? clients[lease.client].wall.reading(at: lease.start) / 1_000
+        guard let token = earlier.fencingToken, min(wall, Limits.fencingProposal) <= token else { return nil }
+        // A deposed primary lacks all tokens of its successor.
+        let deposed = clients[lease.client].nodes.filter {
+            lease.attempt >= 0 && promises[lease.attempt, on: $0].isByDeposed
+        }
+        let breaches = losers.union(deposed).map {
+            (Assumption.fencingCounters, "\(node: $0) lost the token \(token)\(cause(ofLossOn: $0, by: now))")
+        }
+        return Excuse(breaches, for: lease)
+    }
+}
+
+extension Excuse {
+    /// Nil without a breach.
+    fileprivate init?(_ breaches: [Breach], for lease: ObservedLease) {
+        guard let first = breaches.first else { return nil }
+        let evidence = Set(breaches.map(\.evidence)).sorted().joined(separator: "; ")
+        self.init(assumption: first.assumption, evidence: evidence, lease: lease.id)
+    }
+}

@@ -1,0 +1,60 @@
+import RedlockCore
+
+/// A request is answered at the end of its wait, or of the attempt that is under way then. A release ends too.
+struct Deadlines: Monitor {
+    private var releasingSince: [Int: Int64] = [:]
+
+    mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
+        switch event {
+        case .after(.releasing(let caller)): releasingSince[caller] = run.now
+        case .before(.refused(let caller, _, _, _)): checkRefusal(to: run.callers[caller], in: run, findings: &findings)
+        case .end:
+            let options = run.options
+            let grace =
+                (options.nodeTimeout + options.fallbackDelay) * Int64(Limits.splitVotes) + options.ttl + Format.second
+            for (index, caller) in run.callers.enumerated() where run.clients[caller.client].isRunning {
+                let dueAt = caller.request.deadline + Nanoseconds(grace + longestInterruption(in: run))
+                findings.expect(
+                    caller.phase != .waiting || run.time(of: caller.client) <= dueAt, .answers,
+                    else: "\(client: caller.client) waits for an answer long after the deadline of its request")
+                let since = max(releasingSince[index, default: 0], run.clients[caller.client].faults.last)
+                findings.expect(
+                    caller.phase != .releasing || run.now - since <= grace, .answers,
+                    else: "\(client: caller.client) waits for the end of a release")
+            }
+        default: break
+        }
+    }
+
+    /// The wait of a request stands still for one reconnect and one quarantine.
+    private func longestInterruption(in run: RunState) -> Int64 {
+        run.options.connectTimeout
+            + (run.anyFault.last >= 0 || !run.clockRatesAgree ? run.options.longestQuarantine : 0)
+    }
+
+    private func checkRefusal(to caller: ObservedCaller, in run: RunState, findings: inout Findings) {
+        let options = run.options
+        let client = run.clients[caller.client]
+        let deadline = caller.request.deadline
+        let dueAt = client.clock.time(of: deadline.nanoseconds)
+        guard dueAt < run.now, client.faults.isQuiet(since: dueAt) else { return }
+        // The first attempt of a process waits for its connections, by a clock that may have been stopped.
+        var bound =
+            max((client.beganOnClock - deadline).count + options.connectTimeout, 0) + longestInterruption(in: run)
+        // Votes wait for a confirmation that is under way, and for another if that one took too long to count.
+        if options.toleratesAmnesia, run.anyFault.last >= 0 { bound += 2 * options.connectTimeout }
+        // Split votes are repeated after the deadline. Each attempt may wait for capacity, and is followed by a pause. An earlier
+        // caller of the same process may be in such a pause already.
+        let lateAttempts = run.attempts.reversed().prefix { $0.start >= dueAt }.count { $0.client == caller.client }
+        let repeats = Int64(min(lateAttempts, 2 * Int(Limits.splitVotes)))
+        let isQueued = run.callers.contains {
+            $0.client == caller.client && $0.resource == caller.resource && $0.ticket < caller.ticket
+        }
+        bound += 8 * options.nodeTimeout * (repeats + 1) + 10 * Format.millisecond
+        bound += options.fallbackDelay(of: caller.client) * (repeats + (isQueued ? 1 : 0))
+        let late = (run.time(of: caller.client) - deadline).count
+        findings.expect(
+            late <= bound, .answers,
+            else: "\(client: caller.client) was refused \(Format.length(late)) after the deadline of its request")
+    }
+}

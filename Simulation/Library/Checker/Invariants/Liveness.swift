@@ -1,0 +1,88 @@
+import RedlockCore
+
+/// While no fault is in force, a lock that is wanted and free is granted, and its waiters do not sleep through its release.
+struct Liveness: Monitor {
+    /// How long a resource has been wanted and free since its last grant and the last fault.
+    private struct Wait {
+        var total: Int64 = 0
+        /// Nil unless it is wanted and free now.
+        var since: Int64?
+        var attempts = 0
+        /// When a client last tried, or when it last became possible to try.
+        var triedAt: Int64 = 0
+    }
+
+    private var waits: [Wait]
+    /// The sum of the steps by which clocks of nodes were set back. Keys may live longer by this.
+    private var setBack: Int64 = 0
+
+    init(_ options: SimulationOptions) { waits = Array(repeating: Wait(), count: options.resources) }
+
+    mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
+        switch event {
+        case .before(.granted(_, let resource, _, _, _, _)): waits[resource] = Wait()
+        case .after(.nodeClock(_, _, let step)): setBack -= min(step, 0)
+        case .after(.attempt(_, let names, _, _)):
+            let resource = run.options.representative(names[0])
+            waits[resource].attempts += 1
+            waits[resource].triedAt = run.now
+            update(resource, in: run, findings: &findings)
+        case .after(.asked(let caller, _)), .after(.refused(let caller, _, _, _)):
+            update(run.callers[caller].resource, in: run, findings: &findings)
+        case .lease(.opened(let id, _)), .lease(.closed(let id)):
+            update(run.leases[id].resource, in: run, findings: &findings)
+        case .after(.clientBegan) where run.options.rollout == nil: break
+        case .after(.faultBegan), .after(.faultEnded), .after(.healed), .after(.clientBegan):
+            waits = waits.map { _ in Wait() }
+            fallthrough
+        case .after(.clientEnded), .end:
+            for resource in waits.indices { update(resource, in: run, findings: &findings) }
+        default: break
+        }
+    }
+
+    private mutating func update(_ resource: Int, in run: RunState, findings: inout Findings) {
+        let options = run.options
+        let isStarving =
+            run.anyFault.active == 0 && run.clockRatesAgree
+            && run.callers.contains { $0.waits(for: resource) && run.clients[$0.client].isRunning }
+            && run.leases.open(on: resource).count < options.capacity(of: resource)
+        guard let since = exchange(&waits[resource].since, with: isStarving ? run.now : nil) else {
+            return waits[resource].triedAt = run.now
+        }
+        waits[resource].total += run.now - since
+        let wait = waits[resource]
+        let isPlain = options.use(of: resource) == .plain
+        findings.expect(
+            wait.total <= options.livenessBound + setBack + (isPlain ? 0 : options.memory), .liveness,
+            else:
+                "lock \(Format.letter(resource)) was wanted and free for \(Format.length(wait.total)) without any fault, "
+                + "and nobody got it in \(Format.count(wait.attempts, "attempt"))")
+        if isStarving, isPlain, options.lyingQueues == 0 { checkWakeUp(resource, in: run, findings: &findings) }
+    }
+
+    private mutating func checkWakeUp(_ resource: Int, in run: RunState, findings: inout Findings) {
+        findings.countCheck(.lostWakeUp)
+        // A process that is replaced may not have delivered its last release.
+        let hasFaults = !run.faults.isEmpty || run.options.rollout != nil || run.options.processLifetime > 0
+        let dueAt = run.now - run.options.wakeUpBound(hasFaults: hasFaults) - setBack
+        guard waits[resource].triedAt < dueAt else { return }
+        let waiters = run.callers.filter { $0.waits(for: resource) }
+        let available = NodeSet(first: run.options.nodes).filter { node in
+            run.nodes[node].isUp && run.nodes[node].freeSince(resource, at: run.now) ?? Clock.never < dueAt
+                && waiters.allSatisfy { quarantineEnd(of: node, for: $0.client, in: run) < dueAt }
+        }
+        guard run.options.allLists.allSatisfy({ $0.intersection(available).count > $0.count / 2 }) else { return }
+        findings.violate(
+            .lostWakeUp,
+            message: "lock \(Format.letter(resource)) was wanted and free, and nobody has tried to get it since "
+                + Format.seconds(waits[resource].triedAt))
+    }
+
+    /// Until when it may be useless for the client to ask the node. Faults can hide a jump of a clock until they end.
+    private func quarantineEnd(of node: Int, for client: Int, in run: RunState) -> Int64 {
+        let end = run[client: client, node: node].mayWaitUntil
+        guard run.mayBeDistrusted(node, by: client) else { return end }
+        return max(end, run.anyFault.last + run.options.reconnectBound + 4 * max(run.options.ttl, run.options.recovery))
+    }
+}

@@ -1,0 +1,65 @@
+import RedlockCore
+
+/// A holder stops once it can know that no quorum has its key: when nodes have said so, or a second after their clocks were set forward.
+///
+/// A node counts only if the holder, the node and their link were healthy meanwhile. A node that has lost its data does not count,
+/// because the holder may reclaim the key there.
+struct LossNotice: Monitor {
+    let readsTraffic = true
+    private var checks = EventQueue()
+    /// For each open lease, when nodes answered that they lack its key.
+    private var reportedMissing: [Int: [Int: Int64]] = [:]
+
+    var deadline: Int64 { checks.nextTime }
+
+    mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
+        guard run.options.watchesClocks else { return }
+        switch event {
+        case .after(.nodeClock(_, _, let step)) where step > 0:
+            for lease in run.leases.open {
+                checks.add(.check, subject: lease.id, at: run.now + clockBound(run.options))
+            }
+        case .after(.executed(let command)) where command.ttl != nil && command.attempt >= 0:
+            guard let id = run[attempt: command.attempt].lease else { return }
+            if command.isGranted { reportedMissing[id]?[command.node] = nil }
+            guard command.effect == .missing else { return }
+            reportedMissing[id, default: [:]][command.node] = run.now
+            checks.add(.check, subject: id, at: run.now + run.options.releaseGrace)
+        case .deadline:
+            if let item = checks.popFirst() { check(run.leases[Int(item.subject)], in: run, findings: &findings) }
+        default: break
+        }
+    }
+
+    /// A holder reads the clocks once a second.
+    private func clockBound(_ options: SimulationOptions) -> Int64 { 1_100 * Format.millisecond + options.releaseGrace }
+
+    private func check(_ lease: ObservedLease, in run: RunState, findings: inout Findings) {
+        let client = run.clients[lease.client]
+        guard lease.isOpen, client.isRunning, !client.isShuttingDown else { return findings.countCheck(.lossNotice) }
+        let gone = client.nodes.filter { isKnownToLackKey($0, of: lease, in: run) }
+        findings.expect(
+            client.margin(without: gone) > 0, .lossNotice,
+            else: "\(lease.holder) still relies on \(lease.lock), although it can know that \(gone.count) of "
+                + "\(client.nodes.count) nodes lack its key")
+    }
+
+    private func isKnownToLackKey(_ node: Int, of lease: ObservedLease, in run: RunState) -> Bool {
+        guard run.promises[lease.attempt, on: node].madeAt < Clock.never else { return true }
+        let link = run[client: lease.client, node: node]
+        guard !run.hasKey(of: lease.attempt, on: node, at: run.now), link.unanswered == 0,
+            max(run.nodes[node].beganAt, link.mayWaitUntil) <= lease.start
+        else { return false }
+        func isHealthy(since time: Int64) -> Bool {
+            link.readyAt <= time && run.isQuiet(lease.client, node: node, since: time)
+        }
+        if let answeredAt = reportedMissing[lease.id]?[node], isHealthy(since: answeredAt) { return true }
+        // A step that undoes another may fall between two readings.
+        let steps = run.nodes[node].clockSteps
+        guard let step = steps.last, steps.allSatisfy({ $0.amount > 0 }), step.at > lease.renewedAt else {
+            return false
+        }
+        let since = run.now - clockBound(run.options)
+        return run.promises[lease.attempt, on: node].loss == nil && step.at <= since && isHealthy(since: since)
+    }
+}

@@ -1,0 +1,44 @@
+import RedlockCore
+
+/// After work with a minimum hold, nobody gets the lock until that time is over. Work that never began leaves no minimum hold.
+struct MinimumHolds: Monitor {
+    let readsTraffic = true
+    /// The attempts under whose leases work has begun.
+    private var worked: Set<Int32> = []
+    /// The nodes on which the release of each attempt has left its key.
+    private var keptOn: [Int32: NodeSet] = [:]
+    /// The last minimum hold of each resource.
+    private var holds: [Int: (attempt: Int32, until: Int64)] = [:]
+
+    mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
+        switch event {
+        case .after(.work(let caller, .began)): if let lease = run.lease(of: caller) { worked.insert(lease.attempt) }
+        case .after(.executed(let command)) where command.effect == .left:
+            keptOn[command.attempt, default: NodeSet()].insert(command.node)
+            findings.expect(
+                worked.contains(command.attempt), .minimumHold,
+                else: "\(run.name(command.attempt)) left a minimum hold, and its work never began")
+        case .after(.released(let caller)):
+            // After a fault, the release may not have reached a quorum.
+            guard let lease = run.lease(of: caller), let minimum = lease.request.minimumHold, lease.ending == .released,
+                worked.contains(lease.attempt), run.anyFault.isQuiet(since: lease.start)
+            else { return }
+            // Clocks may differ by the drift, and Redis counts whole milliseconds.
+            let slack = run.clients[lease.client].drift(of: minimum).count + 3 * Format.millisecond
+            holds[lease.resource] = (lease.attempt, lease.start + minimum.count - slack)
+        case .after(.granted(let caller, let resource, _, _, _, _)):
+            guard let hold = holds[resource], run.now < hold.until, let lease = run.lease(of: caller) else { return }
+            let nodes = run.clients[lease.client].nodes
+            let keepers = keptOn[hold.attempt, default: NodeSet()]
+            let losers = keepers.filter { run.promises[hold.attempt, on: $0].loss != nil }
+            findings.violate(
+                .minimumHold,
+                excuse: run.excuse(
+                    for: lease, missing: "the minimum hold", on: nodes.subtracting(keepers).union(losers),
+                    lostBy: losers),
+                message: "\(lease.holder) was granted \(lease.lock), which \(run.name(hold.attempt)) was to keep until "
+                    + Format.seconds(hold.until))
+        default: break
+        }
+    }
+}

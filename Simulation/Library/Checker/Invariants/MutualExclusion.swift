@@ -1,0 +1,62 @@
+import RedlockCore
+
+/// While a lease is valid, no other client holds a conflicting one, and a semaphore has no more holders than permits.
+struct MutualExclusion: Monitor {
+    /// The overlaps that still last. Each ends with the first of its leases.
+    private var overlaps: [(leases: [Int], since: Int64)] = []
+
+    mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
+        switch event {
+        case .lease(.opened(let id, let since)) where run.leases[id].end > run.now:
+            let lease = run.leases[id]
+            // A lease that becomes valid again also overlaps those that came and went meanwhile.
+            let passed = run.leases.all[id...].filter { $0.grantedAt > since && !$0.isOpen }
+            let others = (run.leases.open(on: lease.resource) + passed).filter {
+                $0.id != id && $0.request.conflicts(with: lease.request)
+            }
+            if run.options.use(of: lease.resource) == .permits {
+                checkPermits(lease, beside: others, in: run, findings: &findings)
+            } else {
+                checkLock(lease, beside: others, in: run, findings: &findings)
+            }
+        case .lease(.closed(let id)):
+            findings.measurements.overlaps += overlaps.filter { $0.leases.contains(id) }.map { $0.since...run.now }
+            overlaps.removeAll { $0.leases.contains(id) }
+        case .end: findings.measurements.overlaps += overlaps.map { $0.since...run.now }
+        default: break
+        }
+    }
+
+    private mutating func checkLock(
+        _ lease: ObservedLease, beside others: [ObservedLease], in run: RunState, findings: inout Findings
+    ) {
+        findings.countCheck(.overlap)
+        for other in others {
+            overlaps.append(([other.id, lease.id], run.now))
+            let end = other.end < Clock.never ? Format.seconds(other.end) : "its clock resumes"
+            findings.violate(
+                .overlap, excuse: run.excuse(forOverlapOf: other, with: lease),
+                message:
+                    "\(lease.holder) was granted \(lease.lock) while the lease of \(other.holder) was valid until \(end)"
+            )
+        }
+    }
+
+    /// Each holder beyond the number of permits needs an excuse of its own.
+    private mutating func checkPermits(
+        _ lease: ObservedLease, beside others: [ObservedLease], in run: RunState, findings: inout Findings
+    ) {
+        findings.countCheck(.permits)
+        let holders = others + [lease]
+        let excess = holders.count - run.options.permits
+        guard excess > 0 else { return }
+        overlaps.append((holders.map(\.id), run.now))
+        let excuses = holders.indices.compactMap { index in
+            holders[..<index].compactMap { run.excuse(forOverlapOf: $0, with: holders[index]) }.first
+        }
+        findings.violate(
+            .permits, excuse: excuses.count >= excess ? excuses.last : nil,
+            message: "\(lease.holder) became holder \(holders.count) of \(lease.lock), which has "
+                + Format.count(run.options.permits, "permit"))
+    }
+}

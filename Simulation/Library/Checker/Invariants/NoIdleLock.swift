@@ -1,0 +1,69 @@
+import RedlockCore
+
+/// Without faults, a lock does not lie unused while a caller could have it.
+struct NoIdleLock: Monitor {
+    /// Since when the caller that has waited longest could have each resource.
+    private var idleSince: [Int: Int64] = [:]
+    /// When a lease of each resource last began or ended.
+    private var holdersChangedAt: [Int: Int64] = [:]
+
+    mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
+        switch event {
+        case .after(.asked(let caller, _)): update(after: run.callers[caller], in: run, findings: &findings)
+        case .after(.granted(let caller, _, _, _, _, _)), .after(.released(let caller)):
+            holdersChangedAt[run.callers[caller].resource] = run.now
+            update(after: run.callers[caller], in: run, findings: &findings)
+        case .after(.refused(let caller, _, let wasOutvoted, _)):
+            update(after: run.callers[caller], in: run, findings: &findings)
+            if wasOutvoted { checkReservation(against: run.callers[caller], in: run, findings: &findings) }
+        default: break
+        }
+    }
+
+    private mutating func update(after caller: ObservedCaller, in run: RunState, findings: inout Findings) {
+        let since = idleSince.removeValue(forKey: caller.resource)
+        if let since {
+            findings.expect(
+                run.now - since <= run.handOverBound, .idle,
+                else: "\(caller.request.lock) was free for the caller that had waited longest, and nobody got it for "
+                    + Format.length(run.now - since))
+        }
+        guard isIdle(caller.resource, in: run) else { return }
+        idleSince[caller.resource] = caller.phase == .held ? run.now : since ?? run.now
+    }
+
+    private func isIdle(_ resource: Int, in run: RunState) -> Bool {
+        // A minimum hold keeps a resource for nobody.
+        guard run.options.use(of: resource) != .kept,
+            let first = run.callers.filter({ $0.waits(for: resource) }).min(by: { $0.ticket < $1.ticket }),
+            !run.isHopeless(first)
+        else { return false }
+        let competitors = run.competitors(of: first)
+        // A caller that wants something else may be ahead in the queues, and have to wait.
+        let mayBeBlocked = competitors.contains {
+            $0.phase == .waiting && (first.request.mode == .several || !run.isClearlyAhead(first, of: $0))
+                && ($0.request.mode != first.request.mode || $0.request.names != first.request.names)
+        }
+        return !mayBeBlocked && competitors.count(where: \.hasKeys) < run.options.capacity(of: resource)
+    }
+
+    /// A request for several names may keep the free ones reserved only for a time.
+    private func checkReservation(against loser: ObservedCaller, in run: RunState, findings: inout Findings) {
+        guard run.options.use(of: loser.resource) == .several, loser.request.maximumAttempts == nil else { return }
+        // With nothing new for this long, each waiter has used up its first reservation.
+        let settledBy =
+            loser.askedAt - Limits.firstReservation.count - 2 * run.options.fallbackDelay - run.handOverBound
+        let others = run.callers.filter { $0.ticket > 0 && $0.ticket != loser.ticket && $0.resource == loser.resource }
+        let competitors = run.competitors(of: loser)
+        guard competitors.count == 1, let waiter = competitors.first, waiter.phase == .waiting,
+            holdersChangedAt[loser.resource, default: 0] < waiter.askedAt,
+            others.allSatisfy({ $0.askedAt < settledBy && ($0.phase != .idle || $0.lease != nil) }),
+            run.competitors(of: waiter).contains(where: { $0.phase == .held && !$0.isLost })
+        else { return }
+        findings.violate(
+            .idle,
+            message:
+                "\(client: loser.client) was refused a free name that \(client: waiter.client) had kept reserved for "
+                + Format.length(run.now - waiter.askedAt))
+    }
+}

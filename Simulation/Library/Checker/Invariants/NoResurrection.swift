@@ -1,0 +1,22 @@
+import RedlockCore
+
+/// A lease that has lapsed never becomes valid again.
+struct NoResurrection: Monitor {
+    /// When the holder of each lease first found it invalid.
+    private var foundInvalidAt: [Int: Int64] = [:]
+
+    mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
+        switch event {
+        case .after(.foundInvalid(let id)): foundInvalidAt[id] = foundInvalidAt[id] ?? run.now
+        case .before(.extended(let caller, let validUntil)):
+            guard let lease = run.lease(of: caller), validUntil > run.time(of: lease.client) else { return }
+            // In a live run, the report of a timely renewal may be late.
+            let isCertain = run.evidence == .everything || foundInvalidAt[lease.id, default: 0] > lease.end
+            findings.expect(
+                lease.ending != .expired || !isCertain, .resurrection,
+                else: "the lease of \(lease.holder) expired at \(Format.seconds(lease.end)), and was renewed afterwards"
+            )
+        default: break
+        }
+    }
+}

@@ -1,0 +1,31 @@
+import RedlockCore
+
+/// Callers of one process are served in order, and new readers do not pass a writer that has waited for long.
+struct NoStarvation: Monitor {
+    func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
+        guard case .after(.granted(let index, let resource, _, _, _, _)) = event, let lease = run.lease(of: index)
+        else { return }
+        // The writer may wait for earlier requests of its process, and for one fallback, before it has asked all nodes.
+        let bound = 3 * run.options.fallbackDelay + 2 * run.options.livenessBound
+        for other in run.callers where other.resource == resource {
+            if other.client == lease.client, other.phase == .releasing { findings.marks.insert(.handedOver) }
+            guard other.phase == .waiting else { continue }
+            // Callers that want different names of several do not wait for each other.
+            if other.client == lease.client, lease.request.names == 0 {
+                findings.expect(
+                    other.ticket > run.callers[index].ticket, .order,
+                    else:
+                        "\(lease.holder) was granted \(lease.lock) for a task that came after another which still waits"
+                )
+            }
+            guard lease.request.mode == .shared, other.request.mode == .exclusive, run.options.lyingQueues == 0,
+                run.anyFault.isQuiet(since: other.askedAt), run.clockRatesAgree
+            else { continue }
+            findings.expect(
+                lease.start - other.askedAt <= bound, .passing,
+                else:
+                    "\(lease.holder) was let in as a reader of \(lease.lock), and \(client: other.client) had waited to "
+                    + "write for \(Format.length(lease.start - other.askedAt))")
+        }
+    }
+}

@@ -1,0 +1,32 @@
+import RedlockCore
+
+/// A node that may have lost locks grants nothing for the quarantine. During its recovery, its grant counts only if all nodes grant. No
+/// attempt outlasts the quarantine.
+///
+/// Every grant is checked, whether or not another client holds the lock, and no fault can excuse a violation.
+struct QuarantineRule: Monitor {
+    func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
+        guard case .after(.granted(let caller, _, let attempt, _, _, _)) = event, attempt >= 0,
+            run.options.toleratesAmnesia, let lease = run.lease(of: caller)
+        else { return }
+        let client = run.clients[lease.client]
+        let length = lease.grantedOnClock - run[attempt: attempt].began
+        if length >= client.quarantineTimes.shortest {
+            findings.violate(
+                .quarantine,
+                message:
+                    "\(lease.holder) was granted after \(Format.length(length.count)), which outlasts the quarantine")
+        }
+
+        func voters(_ standing: Standing) -> NodeSet {
+            client.nodes.filter { run.promises[attempt, on: $0].standing == standing }
+        }
+        let trusted = voters(.trusted)
+        let doubtful = voters(.recovering).union(voters(.quarantined))
+        guard !doubtful.isEmpty else { return }
+        findings.expect(
+            client.isQuorum(trusted) || trusted.union(voters(.recovering)) == client.nodes, .quarantine,
+            else: "\(lease.holder) was granted \(lease.lock) by \(trusted.count) trusted, \(voters(.recovering).count) "
+                + "recovering and \(voters(.quarantined).count) quarantined nodes of \(client.nodes.count)")
+    }
+}

@@ -1,0 +1,67 @@
+import RedlockCore
+
+/// While a lease is valid, no quorum is free for another client. This fails even if no second client asks.
+///
+/// A missing key stays missing until something changes its node. So it is enough to measure just before each such change, and at the
+/// end of the lease.
+struct QuorumMargin: Monitor {
+    let readsTraffic = true
+    /// In a live run, the nodes that lacked each open lease's key at their last reading.
+    private var seenWithoutKey: [Int: NodeSet] = [:]
+
+    mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
+        guard run.evidence == .everything else { return observeLive(event, in: run, findings: &findings) }
+        switch event {
+        case .lease(.opened(let id, _)), .lease(.closed(let id)): measure(run.leases[id], in: run, findings: &findings)
+        case .before(.executed(let command)) where command.isRepair:
+            for lease in run.leases.open where lease.attempt == command.attempt {
+                measure(lease, in: run, findings: &findings)
+            }
+        case .before(.faultBegan), .before(.faultEnded), .before(.nodeClock), .before(.clientClock), .end:
+            for lease in run.leases.open { measure(lease, in: run, findings: &findings) }
+        default: break
+        }
+    }
+
+    /// A reading counts for the leases that were open during all of it.
+    private mutating func observeLive(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
+        guard case .after(.probed(let node, let since)) = event else { return }
+        for lease in run.leases.open where lease.attempt >= 0 && lease.grantedAt <= since {
+            // The history does not show when clients noticed a loss of data, so a recovering node may still be quarantined.
+            let isFree =
+                !run.hasKey(of: lease.attempt, on: node, at: run.now)
+                && run.standing(of: node, for: lease.client, at: run.now) == .trusted
+            var free = seenWithoutKey[lease.id, default: NodeSet()]
+            if isFree { free.insert(node) } else { free.remove(node) }
+            seenWithoutKey[lease.id] = free
+            check(lease, free: free, for: lease.client, at: run.now, in: run, findings: &findings)
+        }
+    }
+
+    private func measure(_ lease: ObservedLease, in run: RunState, findings: inout Findings) {
+        let moment = min(run.now, lease.end - 1)
+        guard moment >= lease.grantedAt, lease.attempt >= 0 else { return }
+        // Clients differ only in their quarantines.
+        let competitors = run.nodes.contains { $0.dataLoss != nil } ? run.clients.indices : 0..<1
+        for competitor in competitors {
+            let free = run.freeNodes(despite: lease, for: competitor, at: moment)
+            check(lease, free: free, for: competitor, at: moment, in: run, findings: &findings)
+        }
+    }
+
+    private func check(
+        _ lease: ObservedLease, free: NodeSet, for competitor: Int, at moment: Int64, in run: RunState,
+        findings: inout Findings
+    ) {
+        findings.countCheck(.quorumMargin)
+        let margin = run.clients[lease.client].margin(without: free)
+        findings.leastMargin = min(findings.leastMargin ?? margin, margin)
+        if margin == 1 { findings.marks.insert(.keyOutlivedByLease) }
+        guard margin <= 0 else { return }
+        findings.violate(
+            .quorumMargin, excuse: run.excuse(forMarginOf: lease, without: free, for: competitor, at: moment),
+            message: "\(lease.holder) had a valid lease on \(lease.lock), but \(free.count) of "
+                + "\(Format.count(run.clients[lease.client].nodes.count, "node")) lacked its key, so a second holder was possible"
+        )
+    }
+}

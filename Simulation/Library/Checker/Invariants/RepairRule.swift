@@ -1,0 +1,38 @@
+import RedlockCore
+
+/// Only a holder sets a key again. Unless it reclaims after a loss of data, its last renewal must have succeeded, and the key must not
+/// outlive the other keys of the lease. Otherwise a repair could bring back a lock that was free in between.
+struct RepairRule: Monitor {
+    let readsTraffic = true
+    /// The latest expiry that each attempt has asked for in a renewal.
+    private var keysUntil: [Int32: Instant] = [:]
+    /// When a renewal of each caller last found no quorum.
+    private var failedAt: [Int: Int64] = [:]
+
+    mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
+        switch event {
+        case .after(.notExtended(let caller, isByNodes: true)): failedAt[caller] = run.now
+        case .after(.executed(let command)) where command.isRepair && command.isGranted:
+            findings.marks.insert(.repaired)
+        case .after(.sent(.verb(.extend(let milliseconds)), let attempt, let client, _)):
+            keysUntil[attempt] = max(expiry(of: attempt, in: run), run.time(of: client) + .milliseconds(milliseconds))
+        case .after(.sent(.verb(.repair(let milliseconds)), let attempt, let client, let node)):
+            guard let lease = run[attempt: attempt].lease.map({ run.leases[$0] }), lease.isOpen else {
+                return findings.violate(.repair, message: "\(client: client) repaired a lease that it does not hold")
+            }
+            let mayReclaim = run.now < run[client: client, node: node].mayWaitUntil
+            guard !mayReclaim else { return }
+            findings.expect(
+                failedAt[lease.caller, default: 0] <= lease.renewedAt, .repair,
+                else: "\(lease.holder) sent a repair although its last renewal had failed")
+            findings.expect(
+                run.time(of: client) + .milliseconds(milliseconds) <= expiry(of: attempt, in: run), .repair,
+                else: "\(lease.holder) sent a repair whose key would outlive the others of its lease")
+        default: break
+        }
+    }
+
+    private func expiry(of attempt: Int32, in run: RunState) -> Instant {
+        keysUntil[attempt] ?? run[attempt: attempt].began + Nanoseconds(run[attempt: attempt].ttl)
+    }
+}

@@ -1,0 +1,72 @@
+import RedlockCore
+
+/// A restart, a failover or a flush of a node, and what the node has shown to clients since.
+struct DataLoss: Sendable {
+    let at: Int64
+    /// The rate of the fastest clock since then, in parts per billion off true time.
+    private(set) var fastestRate: Int64 = 0
+    /// For each client, whether the node's last answer concealed the loss.
+    private(set) var isHidden: [Bool]
+    /// For each client, when the node first revealed the loss.
+    private var shownAt: [Int64]
+    /// The node records that were stored after the loss.
+    private var newRecords: [String?] = []
+
+    /// - Parameter isNoticed: Whether to assume that clients notice it at once, because the history has no handshakes.
+    init(at time: Int64, clients: Int, isNoticed: Bool) {
+        at = time
+        isHidden = Array(repeating: false, count: clients)
+        shownAt = Array(repeating: isNoticed ? time : Clock.never, count: clients)
+    }
+
+    /// The start of the quarantine; ``Clock/never`` while no client knows of the loss.
+    var noticedAt: Int64 { shownAt.reduce(Clock.never, min) }
+
+    mutating func show(_ facts: NodeFacts, to client: Int, at now: Int64) {
+        // A server that hides its incarnation, or a restored snapshot of its memory, makes an old record look valid.
+        let record = facts.record.flatMap(NodeRecord.init)
+        let isValid = record != nil && [nil, record?.incarnation].contains(facts.incarnation)
+        let passesOldRecord = isValid && !newRecords.contains(facts.record)
+        let passesAsNew = facts.isDurable && (facts.record == nil || isValid && record?.cause == .declaredEmpty)
+        isHidden[client] = passesOldRecord || passesAsNew
+        if !passesOldRecord { shownAt[client] = min(shownAt[client], now) }
+    }
+
+    /// The quarantine does not begin while the node refuses writes, because holders could not reclaim.
+    mutating func observe(_ command: HistoryRecord.Execution) {
+        guard case .replaceRecord(let text, _) = command.operation else { return }
+        if command.isGranted { newRecords.append(text) }
+        if command.effect == .errorReply, newRecords.isEmpty { shownAt[command.client] = Clock.never }
+    }
+
+    mutating func observe(clockRate: Int64) { fastestRate = max(fastestRate, clockRate) }
+}
+
+/// What a node's grant is worth to a client, by "Restarts and failovers" in docs/guarantees.md.
+enum Standing: Comparable, Sendable {
+    case quarantined, recovering, trusted
+}
+
+extension RunState {
+    /// The client's quarantine after the node's last loss of data. A server that came back empty looks new to a new process.
+    func quarantine(of node: Int, for client: Int) -> Int64 {
+        let times = clients[client].quarantineTimes
+        guard options.runsJobs(client), let loss = nodes[node].dataLoss else { return times.request.count }
+        // A live run shows no handshakes, so there any server may look new to a process that was restarted.
+        let contact = self[client: client, node: node].firstContact
+        let looksNew =
+            contact.map { $0.lookedNew && $0.at >= loss.at } ?? (evidence == .probes && clients[client].beganAt > 0)
+        return looksNew ? times.shortest.count : times.job.count
+    }
+
+    /// Clients measure the quarantine by their own clocks and by that of the node, so this takes the fastest of them.
+    func standing(of node: Int, for client: Int, at moment: Int64) -> Standing {
+        guard options.toleratesAmnesia, let loss = nodes[node].dataLoss, !loss.isHidden[client] else { return .trusted }
+        guard loss.noticedAt <= moment else { return .quarantined }
+        let fastest = Clock(
+            reading: nodes[node].clockGain(since: loss.noticedAt), rate: loss.fastestRate, at: loss.noticedAt)
+        let age = fastest.reading(at: moment)
+        guard age >= quarantine(of: node, for: client) else { return .quarantined }
+        return age < clients[client].quarantineTimes.recovery.count ? .recovering : .trusted
+    }
+}

@@ -1,0 +1,43 @@
+import RedlockCore
+
+/// The connection for commands between one client and one node, and what the client has learned over it.
+struct ObservedLink: Sendable {
+    var faults = ObservedFaults()
+    var unanswered = 0
+    /// Zero for none.
+    private(set) var connection: UInt32 = 0
+    private(set) var readyAt = Clock.never
+    /// When the client's process first met the node, and whether the node then showed no sign of earlier use.
+    private(set) var firstContact: (at: Int64, lookedNew: Bool)?
+    /// Until when the client may treat the node as quarantined or recovering.
+    private(set) var mayWaitUntil = -Clock.never
+    private var recordID: UInt64?
+
+    /// - Parameter connection: Zero for a probe on the existing connection.
+    mutating func meet(_ handshake: Handshake, over connection: UInt32, at now: Int64, options: SimulationOptions) {
+        if connection != 0 {
+            self.connection = connection
+            readyAt = now
+            unanswered = 0
+        }
+        guard options.toleratesAmnesia, case .success(let facts) = handshake.primary else { return }
+        let record = facts.ownRecord
+        firstContact = firstContact ?? (now, facts.record == nil || record?.cause == .firstUse)
+        let age = record.map { (facts.clock ?? .zero) - $0.noticedAt } ?? .zero
+        if age.count <= options.longestQuarantine || recordID != nil && recordID != record?.id {
+            mayWaitUntil = now + options.longestQuarantine
+        }
+        recordID = record?.id
+    }
+
+    mutating func disconnect() {
+        connection = 0
+        readyAt = Clock.never
+        unanswered = 0
+    }
+
+    mutating func endProcess() {
+        firstContact = nil
+        recordID = nil
+    }
+}

@@ -1,0 +1,181 @@
+import RedlockCore
+
+/// A node that sets or renews a key *promises* to keep it for the TTL less the drift, on the holder's clock.
+///
+/// A lease rests on a quorum of promises, and any two quorums share a node. So two correct clients can hold one lock only if a node
+/// breaks a promise and gives the key away. That is a ``DoubleGrant``, the evidence that every excuse for a second holder needs.
+struct Promise: Sendable {
+    var until = Instant.distantPast
+    var madeAt = Clock.never
+    /// The node's standing when it granted the attempt; nil if it did not.
+    var standing: Standing?
+    /// How the node lost the key, or its last renewal. The next full renewal ends this.
+    var loss: HistoryRecord.Cause?
+    var isByDeposed = false
+    /// Whether the node has refused to set the key again.
+    var isRepairRefused = false
+    var isReleased = false
+
+    func lasts(until instant: Instant) -> Bool { !isReleased && instant <= until }
+}
+
+/// A key that a node lacks although it has promised to keep it, and the circumstances at that moment.
+struct MissingKey: Sendable {
+    let holder: Int
+    /// The client that gets the key instead, or could get it.
+    let competitor: Int
+    let node: Int
+    let at: Int64
+    let promise: Promise
+    /// How much longer the key should have lasted.
+    let timeLeft: Int64
+    /// When the holder got its lease; ``Clock/never`` while its attempt is under way.
+    let grantedAt: Int64
+    let dataLoss: DataLoss?
+    /// The node's standing and the length of its quarantine, for the competitor.
+    let standing: Standing
+    let quarantine: Int64
+}
+
+/// A node has given a key to one attempt while it had promised that key to another.
+struct DoubleGrant: Sendable {
+    let attempts: Set<Int32>
+    let key: MissingKey
+    /// Whether a deposed primary made the second promise.
+    let isByDeposed: Bool
+}
+
+/// The promises of all nodes to all attempts.
+struct Promises: Sendable {
+    /// What one command changes.
+    struct Update {
+        let attempt: Int32
+        let node: Int
+        let resource: Int
+        var promise: Promise
+        /// The other attempts to which the node has promised the resource.
+        let others: [Int32]
+        var doubleGrants: [DoubleGrant] = []
+    }
+
+    private let nodes: Int
+    private var table: [Promise] = []
+    /// For each resource and node, the attempts whose promises may still last.
+    private var promised: [[Int32]]
+    private var doubleGrants: [Set<Int32>: [DoubleGrant]] = [:]
+
+    init(_ options: SimulationOptions) {
+        nodes = options.nodes
+        promised = Array(repeating: [], count: options.resources * options.nodes)
+    }
+
+    private(set) subscript(attempt: Int32, on node: Int) -> Promise {
+        get { table[Int(attempt) * nodes + node] }
+        set { table[Int(attempt) * nodes + node] = newValue }
+    }
+
+    func attempts(for resource: Int, on node: Int) -> [Int32] { promised[resource * nodes + node] }
+
+    func doubleGrants(between one: Int32, and other: Int32) -> [DoubleGrant] {
+        doubleGrants[[one, other], default: []]
+    }
+
+    mutating func addAttempt() { table += repeatElement(Promise(), count: nodes) }
+
+    mutating func release(_ attempt: Int32, on node: Int) { self[attempt, on: node].isReleased = true }
+
+    mutating func recordLoss(of attempt: Int32, on node: Int, cause: HistoryRecord.Cause) {
+        self[attempt, on: node].loss = cause
+    }
+
+    mutating func apply(_ update: Update) {
+        self[update.attempt, on: update.node] = update.promise
+        promised[update.resource * nodes + update.node] = update.others + [update.attempt]
+        for grant in update.doubleGrants { doubleGrants[grant.attempts, default: []].append(grant) }
+    }
+}
+
+extension RunState {
+    /// Nil for a command that changes no promise.
+    func promiseUpdate(for command: HistoryRecord.Execution, byDeposed: Bool) -> Promises.Update? {
+        guard command.attempt >= 0, let ttl = command.ttl, command.isGranted || command.isRepair else { return nil }
+        let attempt = self[attempt: command.attempt]
+        let node = command.node
+        let others = promises.attempts(for: attempt.resource, on: node).filter {
+            $0 != command.attempt && promises[$0, on: node].lasts(until: time(of: self[attempt: $0].client))
+        }
+        var update = Promises.Update(
+            attempt: command.attempt, node: node, resource: attempt.resource,
+            promise: promises[command.attempt, on: node], others: others)
+        update.promise.isRepairRefused = !command.isGranted
+        guard command.isGranted else { return update }
+
+        let start = byDeposed ? lastConfirmedTime(of: attempt.client, onDeposed: node) : time(of: attempt.client)
+        let end = start + (ttl - clients[attempt.client].drift(of: ttl))
+        if end >= update.promise.until {
+            update.promise.until = end
+            update.promise.madeAt = now
+            // The new primary does not know what the old one grants.
+            update.promise.loss = byDeposed ? .restart : nil
+            update.promise.isByDeposed = byDeposed
+        }
+        if command.isAcquire {
+            update.promise.standing = byDeposed ? .trusted : standing(of: node, for: attempt.client, at: now)
+        }
+        update.doubleGrants = others.filter { self[attempt: $0].excludes(attempt) }.map {
+            DoubleGrant(
+                attempts: [$0, command.attempt], key: missingKey(of: $0, on: node, for: attempt.client, at: now),
+                isByDeposed: byDeposed)
+        }
+        return update
+    }
+
+    /// A deposed primary may answer for ever, but its votes count only until the client's last confirmation runs out. A client cannot
+    /// keep to that if a server conceals its identity.
+    private func lastConfirmedTime(of client: Int, onDeposed node: Int) -> Instant {
+        guard options.toleratesAmnesia, let deposal = nodes[node].deposal,
+            lastFault([.nodeInfoDenied, .nodeHandshake], on: node, during: deposal.at...now) == nil
+        else { return time(of: client) }
+        return min(time(of: client), deposal.onClocks[client] + Nanoseconds(SimulationOptions.confirmationLifetime))
+    }
+
+    func lastFault(_ kinds: [Fault.Kind], on node: Int, during span: ClosedRange<Int64>) -> Fault? {
+        faults.last { kinds.contains($0.kind) && $0.nodes.contains(node) && span.overlaps($0.at...$0.end) }
+    }
+
+    /// The circumstances under which a node lacks the key of a lease.
+    func missingKey(of lease: ObservedLease, on node: Int, for competitor: Int, at moment: Int64) -> MissingKey {
+        let promise = evidence == .probes ? presumedPromise(to: lease, on: node) : promises[lease.attempt, on: node]
+        return missingKey(promise, holder: lease.client, lease: lease.id, on: node, for: competitor, at: moment)
+    }
+
+    private func missingKey(of number: Int32, on node: Int, for competitor: Int, at moment: Int64) -> MissingKey {
+        let attempt = self[attempt: number]
+        return missingKey(
+            promises[number, on: node], holder: attempt.client, lease: attempt.lease, on: node, for: competitor,
+            at: moment)
+    }
+
+    private func missingKey(
+        _ promise: Promise, holder: Int, lease: Int?, on node: Int, for competitor: Int, at moment: Int64
+    ) -> MissingKey {
+        let time = clients[holder].time(at: moment)
+        return MissingKey(
+            holder: holder, competitor: competitor, node: node, at: moment, promise: promise,
+            timeLeft: promise.lasts(until: time) ? (promise.until - time).count : 0,
+            grantedAt: lease.map { leases[$0].grantedAt } ?? Clock.never, dataLoss: nodes[node].dataLoss,
+            standing: standing(of: node, for: competitor, at: moment), quarantine: quarantine(of: node, for: competitor)
+        )
+    }
+
+    /// A live run does not show votes. So any node may have voted in the lease's last round, and only a loss after the start of that
+    /// round can have taken the key.
+    private func presumedPromise(to lease: ObservedLease, on node: Int) -> Promise {
+        let roundStart = max(lease.start, min(lease.end - options.ttl, lease.renewedAt)) - evidence.delay
+        var promise = Promise(until: lease.validUntil, madeAt: roundStart)
+        if nodes[node].dataLoss?.at ?? -Clock.never >= roundStart { promise.loss = .restart }
+        let shortage = lastFault([.nodeMemory], on: node, during: roundStart...now)
+        if nodes[node].unseenLossAt >= min(roundStart, shortage?.at ?? roundStart) { promise.loss = .unseen }
+        return promise
+    }
+}
