@@ -110,7 +110,7 @@ final class NodeTrustTests {
         #expect(isDenied ? vote().isQuarantined : vote() == .failed(.errorReply("no")))
         // The next probe decides whether the quarantine begins anew.
         advance(seconds: 3)
-        #expect(grantsCountFrom == now && vote() == .granted)
+        #expect(grantsCountFrom <= now && (vote() == .granted) == isDenied)
     }
 
     @Test("A distrusted node counts for nothing until the distrust ends")

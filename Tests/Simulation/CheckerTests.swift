@@ -81,6 +81,7 @@ struct CheckerTests {
             }
         case .repair:
             pair { story, isBroken in
+                story.schedule.options.quarantine = 0
                 let attempt = story.hold(0, at: 100, until: 2_078, on: [0, 1])
                 if isBroken { story.giveBack(0, attempt, at: 150) }
                 story.add(.sent(.verb(.repair(milliseconds: 1_000)), attempt: attempt, client: 0, node: 2), at: 200)
@@ -208,6 +209,9 @@ struct CheckerTests {
                 story.schedule.options.uses = [.kept]
                 story.hold(0, at: 100, until: 2_078)
                 story.add(.work(caller: 0, .beganRun(1)), at: 110)
+                for node in 0..<3 {
+                    story.add(.runRecord(node: node, resource: 0, run: 1, .succeeded, isLoss: false), at: 180)
+                }
                 story.add(.work(caller: 0, .storedSuccess(run: 1)), at: 190)
                 story.add(.releasing(caller: 0), at: 200)
                 story.add(.released(caller: 0), at: 210)
@@ -258,7 +262,7 @@ struct CheckerTests {
     }
 
     /// Grants a token of 5, lets node 0 lose numbers of a resource, and then grants more tokens.
-    private static func loseNumber(of resource: Int = 0, then tokens: Int64..., clock: Int64? = nil) -> Findings {
+    private static func loseNumber(of resource: Int = 0, then tokens: Int64..., clock: Int64 = 1) -> Findings {
         var story = HistoryStory()
         story.schedule.options.fencedClients = 2
         story.schedule.options.resources = 2
@@ -266,7 +270,7 @@ struct CheckerTests {
         story.add(.counterLost(node: 0, resource: resource, 5), at: 250)
         for (index, token) in tokens.enumerated() {
             let time = 300 + 100 * Int64(index)
-            let reading = clock.map { WallClockReading(microseconds: $0, at: HistoryStory.instant(time)) }
+            let reading = WallClockReading(microseconds: clock, at: HistoryStory.instant(time))
             story.add(.asked(caller: 1, HistoryRecord.Request(resource: 0, wall: reading)), at: time)
             let attempt = story.attempt(1, at: time)
             story.grant(1, attempt, at: time, until: time + 1_000, token: token)
@@ -341,14 +345,16 @@ struct CheckerTests {
         #expect(try overlapAfterRestart(at: 1_499, during: pause(of: 0)).isBug)
         let excuse = try #require(try overlapAfterRestart(at: 1_500, during: pause(of: 0)).excuse)
         #expect(excuse.assumption == .reclaim)
-        for evidence in ["node 3 lost the key of client 1", "quarantine ended at 1.5 s", "client 1 paused for 2 s"] {
+        for evidence in [
+            "nodes 1,2,3 lost the key of client 1", "quarantine ended at 1.5 s", "client 1 paused for 2 s",
+        ] {
             #expect(excuse.evidence.contains(evidence))
         }
     }
 
     @Test("a restart excuses nothing if the holder could have restored its keys")
     func holderCouldReclaim() throws {
-        for fault in [nil, pause(of: 1), pause(of: 0, for: 100)] {
+        for fault in [nil, pause(of: 1), pause(of: 0, for: 100), pause(of: 0, for: 360)] {
             #expect(try overlapAfterRestart(at: 1_500, during: fault).isBug)
         }
     }
@@ -362,7 +368,6 @@ struct CheckerTests {
                     .runRecord(node: node, resource: 0, run: 1, progress, isLoss: progress != .succeeded), at: time)
             }
         }
-        store(.succeeded, on: 3, at: 180)
         store(.attempts(0), on: losers, at: 1_000)
         if isWrittenBack { store(.succeeded, on: 3, at: 2_000) }
         let violation = try #require(story.findings().violations.first { $0.oracle == .once })

@@ -172,7 +172,7 @@ struct ScheduleTests {
         var simulation = Simulation(scenario.schedule, tracing: true)
         let outcome = simulation.run()
         let page = RunReport(scenario.schedule, outcome: outcome, trace: simulation.trace, command: "").html
-        #expect(page.contains("<h1>Two clients held the lock") && page.contains("node 1 lost data in a restart"))
+        #expect(page.contains("<h1>Two clients held the lock") && page.contains("node 1 lost the key of client 1"))
         for forbidden in ["http:", "https:", "src=", "@import", "url(http"] {
             #expect(!page.contains(forbidden), "\(forbidden)")
         }

@@ -58,8 +58,8 @@ package struct Excuse: Hashable, Sendable {
     let lease: Int
 }
 
-/// A broken assumption, and what shows it.
-private typealias Breach = (assumption: Assumption, evidence: String)
+/// A broken assumption, and what shows it. The `deed` completes a sentence about the node.
+private typealias Breach = (assumption: Assumption, node: Int, deed: String)
 
 // MARK: - One holder at a time
 
@@ -67,7 +67,8 @@ extension RunState {
     /// Why two leases that exclude each other could both be granted. Every node that has granted both needs a cause.
     func excuse(forOverlapOf earlier: ObservedLease, with later: ObservedLease) -> Excuse? {
         if !options.views.isEmpty, clients[earlier.client].nodes != clients[later.client].nodes {
-            return Excuse([(.oneNodeList, "\(earlier.holder) and \(later.holder) have different nodes")], for: earlier)
+            let evidence = "\(earlier.holder) and \(later.holder) have different nodes"
+            return Excuse(assumption: .oneNodeList, evidence: evidence, lease: earlier.id)
         }
         guard evidence == .everything else {
             return excuse(forLiveOverlapOf: earlier, with: later) ?? excuse(forLiveOverlapOf: later, with: earlier)
@@ -76,7 +77,7 @@ extension RunState {
         guard grants.allSatisfy({ $0.isByDeposed || hasCause($0.key) }) else { return nil }
         let breaches = grants.compactMap { grant in
             grant.isByDeposed
-                ? (.onePrimary, "the old primary of \(node: grant.key.node) granted to \(client: grant.key.competitor)")
+                ? (.onePrimary, grant.key.node, "had an old primary that granted to \(client: grant.key.competitor)")
                 : breach(behind: grant.key)
         }
         return Excuse(breaches, for: earlier)
@@ -103,35 +104,37 @@ extension RunState {
         return Excuse(taken.compactMap(breach), for: lease)
     }
 
+    /// A key that the holder could have reclaimed has no cause. It cannot reclaim a key whose grant has not reached it.
     private func hasCause(_ key: MissingKey) -> Bool {
-        key.timeLeft > 0 && key.promise.loss != nil || breach(behind: key) != nil
+        guard key.timeLeft > 0, key.promise.loss != nil else { return breach(behind: key) != nil }
+        let delivery = key.promise.madeAt...key.promise.madeAt + options.releaseGrace
+        let mayBeUnknown =
+            key.promise.standing == .quarantined
+            || faults.contains { $0.affects(key.holder, on: key.node, during: delivery) }
+        return mayBeUnknown || key.standing == .quarantined || breach(behind: key) != nil
     }
 
     /// The broken assumption that let the competitor have this key.
     private func breach(behind key: MissingKey) -> Breach? {
         guard key.timeLeft > 0 else { return nil }
-        let node = "\(node: key.node)"
         let subject = "the key of \(client: key.holder)"
         let since = key.promise.madeAt
-        let loss = "\(node) lost \(subject)\(cause(ofLossOn: key.node, by: key.at))"
-        if ratesDifferedAt >= since {
+        let cause = key.promise.loss?.cause
+        let loss = "lost \(subject)\(fault(behindLossOn: key.node, at: key.promise.loss?.at ?? key.at))"
+        if key.hasExpired, ratesDifferedAt >= since {
             return (
-                .clockRates, "\(node) lacked \(subject) \(Format.measured(key.timeLeft)) early, by the holder's clock"
+                .clockRates, key.node, "lacked \(subject) \(Format.measured(key.timeLeft)) early, by the holder's clock"
             )
         }
         if case let gain = nodes[key.node].clockGain(since: since), gain >= key.timeLeft {
-            return (
-                .clockSteps, "\(subject) expired on \(node), whose clock was set forward by \(Format.measured(gain))"
-            )
+            return (.clockSteps, key.node, "expired \(subject) after a clock step of \(Format.measured(gain))")
         }
-        if key.promise.loss == .unseen || key.promise.loss == .restart && !options.toleratesAmnesia {
-            return (.memory, loss)
+        if cause == .unseen || cause == .restart && !options.toleratesAmnesia { return (.memory, key.node, loss) }
+        if cause == .restart, isConcealed(key) { return (.record, key.node, loss) }
+        if key.hasExpired, clients[key.holder].stoppedUntil >= since {
+            return (.bootClocks, key.node, "lacked \(subject) after the holder's machine was stopped")
         }
-        if key.promise.loss == .restart, isConcealed(key) { return (.record, loss) }
-        if clients[key.holder].stoppedUntil >= since {
-            return (.bootClocks, "\(node) lacked \(subject) after the holder's machine was stopped")
-        }
-        return failedReclaim(of: key).map { (.reclaim, "\(loss), \($0)") }
+        return failedReclaim(of: key).map { (.reclaim, key.node, "\(loss), \($0)") }
     }
 
     /// Whether the node hid its loss of data from the competitor, or a step of its clock has ended the quarantine early.
@@ -142,7 +145,7 @@ extension RunState {
     }
 
     /// The last fault that can have taken data from the node, in parentheses.
-    private func cause(ofLossOn node: Int, by moment: Int64) -> String {
+    private func fault(behindLossOn node: Int, at moment: Int64) -> String {
         let fault = faults.last {
             $0.at <= moment && ($0.kind == .clientBreak || $0.kind.takesData && $0.nodes.contains(node))
         }
@@ -155,11 +158,13 @@ extension RunState {
 extension RunState {
     /// Why a write that leaves its process now may arrive after its lease.
     func excuse(forWriteOf lease: ObservedLease, plannedAt: Int64, isHeldUp: Bool) -> Excuse? {
-        if isHeldUp { return Excuse([(.promptWrites, "the network delayed the write")], for: lease) }
+        if isHeldUp {
+            return Excuse(assumption: .promptWrites, evidence: "the network delayed the write", lease: lease.id)
+        }
         // A real process is never exactly on time.
         guard now - plannedAt > (evidence == .probes ? 5 * Format.millisecond : 0) else { return nil }
         let delay = "\(lease.holder) was paused, and sent its write \(Format.measured(now - plannedAt)) late"
-        return Excuse([(.promptWrites, delay)], for: lease)
+        return Excuse(assumption: .promptWrites, evidence: delay, lease: lease.id)
     }
 }
 
@@ -178,33 +183,53 @@ extension RunState {
 
     /// Why the holder could not restore a lost key before the competitor's quarantine ended; nil if it could have.
     private func failedReclaim(of key: MissingKey) -> String? {
-        guard key.promise.loss == .restart, key.standing != .quarantined, let loss = key.dataLoss else { return nil }
-        let end = loss.noticedAt + key.quarantine
+        guard key.promise.loss?.cause == .restart, key.standing != .quarantined, let loss = key.dataLoss else {
+            return nil
+        }
+        // A live run does not show when clients noticed the loss, but the quarantine had ended by the competitor's grant.
+        let end = max(loss.noticedAt + key.quarantine, evidence == .probes ? key.at : 0)
         return obstacle(toReclaiming: key, during: loss.noticedAt...end).map {
-            "and the holder could not restore it before the quarantine ended at \(Format.seconds(end)) (\($0))"
+            "and the holder could not restore it before the quarantine ended at \(Format.measured(end)) (\($0))"
         }
     }
 
     private func obstacle(toReclaiming key: MissingKey, during quarantine: ClosedRange<Int64>) -> String? {
-        let fault = faults.first { $0.separates(key.holder, from: key.node) && quarantine.overlaps($0.at...$0.end) }
-        if let fault { return "at \(Format.seconds(fault.at)): \(fault.sentence)" }
+        let delays = faults.map {
+            (fault: $0, length: $0.delay(between: key.holder, and: key.node, during: quarantine))
+        }
+        // A holder has time to spare, so a slight delay is no reason.
+        if delays.map(\.length).reduce(0, +) >= key.quarantine / 10,
+            let worst = delays.max(by: { $0.length < $1.length })
+        {
+            return "at \(Format.seconds(worst.fault.at)): \(worst.fault.sentence)"
+        }
         if key.promise.isRepairRefused { return "the node had another client's key" }
         if key.grantedAt > quarantine.lowerBound { return "its attempt was still under way" }
         let toReconnect = options.nodeTimeout(of: key.holder) + options.connectTimeout
-        let isSlow = key.quarantine < max(clients[key.holder].quarantineTimes.reaction.count, toReconnect)
-        return isSlow ? "its own quarantine or timeouts are longer" : nil
+        let needed = max(clients[key.holder].quarantineTimes.reaction.count, toReconnect)
+        return key.quarantine < needed ? "with its settings, noticing a loss can take \(Format.length(needed))" : nil
     }
 }
 
 extension Fault {
-    /// Whether the fault can keep the client from setting a key on the node, or from seeing that it has to.
-    fileprivate func separates(_ client: Int, from node: Int) -> Bool {
-        switch kind {
-        case _ where kind.pausesClient: clients.contains(client)
-        case .partition, .dialsFail, .linkDelay, .linkLoss, .linkReset: clients.contains(client) && nodes.contains(node)
-        case .nodePause, .nodeSlow, .fsyncStall, .nodeErrors, .nodeMemory, .nodeInfoDenied, .nodeHandshake:
-            nodes.contains(node)
-        default: false
+    /// TCP backs off while it loses messages, so such a fault can last about twice as long for a connection.
+    fileprivate func affects(_ client: Int, on node: Int, during span: ClosedRange<Int64>) -> Bool {
+        let backoff = [.partition, .linkLoss].contains(kind) ? duration : 0
+        return span.overlaps(at...end + backoff) && (clients.isEmpty || clients.contains(client))
+            && (nodes.isEmpty || nodes.contains(node))
+    }
+
+    /// Roughly for how long the fault can keep the client from setting a key on the node, or from seeing that it has to.
+    fileprivate func delay(between client: Int, and node: Int, during span: ClosedRange<Int64>) -> Int64 {
+        guard affects(client, on: node, during: span) else { return 0 }
+        return switch kind {
+        case .clientPause, .clientSuspend, .clientStop, .nodePause: min(end, span.upperBound) - max(at, span.lowerBound)
+        // These last beyond their end, until the next retry.
+        case .partition, .nodeErrors, .nodeMemory, .nodeInfoDenied, .nodeHandshake: duration + Retransmission.first
+        case .dialsFail, .linkReset, .linkLoss: Format.second
+        // To connect and to reclaim takes about ten messages.
+        case .linkDelay, .nodeSlow, .fsyncStall: 10 * amount
+        default: 0
         }
     }
 }
@@ -227,7 +252,7 @@ extension RunState {
         let client = clients[lease.client]
         guard client.isQuorum(lacking), !client.isQuorum(lacking.subtracting(losers)) else { return nil }
         let breaches = lacking.intersection(losers).map {
-            (Assumption.jobRecords, "\(node: $0) lost \(subject)\(cause(ofLossOn: $0, by: now))")
+            (Assumption.jobRecords, $0, "lost \(subject)")
         }
         return Excuse(breaches, for: lease)
     }
@@ -247,7 +272,7 @@ extension RunState {
             lease.attempt >= 0 && promises[lease.attempt, on: $0].isByDeposed
         }
         let breaches = losers.union(deposed).map {
-            (Assumption.fencingCounters, "\(node: $0) lost the token \(token)\(cause(ofLossOn: $0, by: now))")
+            (Assumption.fencingCounters, $0, "lost the token \(token)")
         }
         return Excuse(breaches, for: lease)
     }
@@ -257,7 +282,10 @@ extension Excuse {
     /// Nil without a breach.
     fileprivate init?(_ breaches: [Breach], for lease: ObservedLease) {
         guard let first = breaches.first else { return nil }
-        let evidence = Set(breaches.map(\.evidence)).sorted().joined(separator: "; ")
+        let sentences = Dictionary(grouping: breaches, by: \.deed).map { deed, breaches in
+            "\(Fault.list("node", indices: Set(breaches.map(\.node)).sorted())) \(deed)"
+        }
+        let evidence = sentences.sorted().joined(separator: "; ")
         self.init(assumption: first.assumption, evidence: evidence, lease: lease.id)
     }
 }

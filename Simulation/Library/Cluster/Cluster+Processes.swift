@@ -37,13 +37,12 @@ extension Cluster {
     mutating func restart(_ node: Int, after kind: Fault.Kind, network: inout Network, timeline: inout Timeline) {
         nodes[node].stops -= 1
         guard nodes[node].stops == 0 else { return }
-        let persistence = nodes[node].persistence
-        let wasSafe = nodes[node].persistenceAtStop == .aofAlways && persistence == .aofAlways
         nodes[node].stored.forgetScripts()
         nodes[node].busyUntil = timeline.now
         nodes[node].beganAt = timeline.now
         nodes[node].wasPromoted = false
-        if !wasSafe { timeline.record(.dataLost(node: node, .restart)) }
+        // Clients cannot tell whether Redis has kept everything.
+        if nodes[node].store == .redis { timeline.record(.dataLost(node: node, .restart)) }
         loseKeys(node, isSeen: true, timeline: &timeline) { [options] state, time in
             switch state.memory(losingPower: kind == .nodePowerLoss, snapshotPeriod: options.snapshotPeriod) {
             case .nothing: state.change(at: time) { $0.forgetAll() }

@@ -9,6 +9,9 @@ struct DataLoss: Sendable {
     private(set) var isHidden: [Bool]
     /// For each client, when the node first revealed the loss.
     private var shownAt: [Int64]
+    /// The clients whose record the node has refused, and when the node showed each reading of its clock, in milliseconds.
+    private var refusedClients: Set<Int> = []
+    private var readings: [Int64: Int64] = [:]
     /// The node records that were stored after the loss.
     private var newRecords: [String?] = []
 
@@ -29,14 +32,24 @@ struct DataLoss: Sendable {
         let passesOldRecord = isValid && !newRecords.contains(facts.record)
         let passesAsNew = facts.isDurable && (facts.record == nil || isValid && record?.cause == .declaredEmpty)
         isHidden[client] = passesOldRecord || passesAsNew
-        if !passesOldRecord { shownAt[client] = min(shownAt[client], now) }
+        if newRecords.isEmpty, let reading = facts.clock?.millisecondsRoundedUp {
+            readings[reading] = readings[reading] ?? now
+        }
+        if !passesOldRecord, !refusedClients.contains(client) { shownAt[client] = min(shownAt[client], now) }
     }
 
     /// The quarantine does not begin while the node refuses writes, because holders could not reclaim.
     mutating func observe(_ command: HistoryRecord.Execution) {
         guard case .replaceRecord(let text, _) = command.operation else { return }
-        if command.isGranted { newRecords.append(text) }
-        if command.effect == .errorReply, newRecords.isEmpty { shownAt[command.client] = Clock.never }
+        if command.isGranted {
+            newRecords.append(text)
+            let readAt = NodeRecord(text).flatMap { readings[$0.noticedAt.millisecondsRoundedUp] } ?? Clock.never
+            shownAt[command.client] = min(shownAt[command.client], readAt)
+            refusedClients = []
+        } else if command.effect == .errorReply, newRecords.isEmpty {
+            refusedClients.insert(command.client)
+            shownAt[command.client] = Clock.never
+        }
     }
 
     mutating func observe(clockRate: Int64) { fastestRate = max(fastestRate, clockRate) }

@@ -4,6 +4,7 @@ import RedlockCore
 struct ObservedClient: Sendable {
     let quarantineTimes: QuarantineTimes
     let driftPartsPerMillion: Int64
+    let workload: Workload
     var isDown = false
     var pauses = 0
     var isShuttingDown = false
@@ -20,6 +21,7 @@ struct ObservedClient: Sendable {
     init(_ index: Int, options: SimulationOptions) {
         quarantineTimes = options.quarantineTimes(of: index)
         driftPartsPerMillion = options.drift(of: index)
+        workload = options.runsJobs(index) ? .job : .request
     }
 
     var isRunning: Bool { pauses == 0 && !isDown }

@@ -11,10 +11,15 @@ struct ObservedLink: Sendable {
     private(set) var firstContact: (at: Int64, lookedNew: Bool)?
     /// Until when the client may treat the node as quarantined or recovering.
     private(set) var mayWaitUntil = -Clock.never
+    /// Until when the client's own quarantine of the node may last.
+    private(set) var quarantinedUntil = Instant.distantPast
     private var recordID: UInt64?
 
     /// - Parameter connection: Zero for a probe on the existing connection.
-    mutating func meet(_ handshake: Handshake, over connection: UInt32, at now: Int64, options: SimulationOptions) {
+    mutating func meet(
+        _ handshake: Handshake, over connection: UInt32, by client: ObservedClient, at now: Int64,
+        options: SimulationOptions
+    ) {
         if connection != 0 {
             self.connection = connection
             readyAt = now
@@ -24,7 +29,11 @@ struct ObservedLink: Sendable {
         let record = facts.ownRecord
         firstContact = firstContact ?? (now, facts.record == nil || record?.cause == .firstUse)
         let age = record.map { (facts.clock ?? .zero) - $0.noticedAt } ?? .zero
-        if age.count <= options.longestQuarantine || recordID != nil && recordID != record?.id {
+        let hasChanged = recordID != nil && recordID != record?.id
+        let isRestored = facts.record.map { NodeRecord($0)?.cause ?? .restored } == .restored
+        let length = client.quarantineTimes.length(after: isRestored ? .restored : .lostData, for: client.workload)
+        quarantinedUntil = max(quarantinedUntil, client.time(at: now) + (hasChanged ? length : length - age))
+        if age.count <= options.longestQuarantine || hasChanged {
             mayWaitUntil = now + options.longestQuarantine
         }
         recordID = record?.id

@@ -34,6 +34,11 @@ struct ObservedNode: Sendable {
         clockSteps.reversed().prefix { $0.at >= time }.reduce(0) { $0 + max($1.amount, 0) }
     }
 
+    /// At least as much as its clock has read in that time, although it may have been set back since.
+    func highestReading(during span: ClosedRange<Int64>) -> Int64 {
+        clockSteps.filter { span.contains($0.at) }.reduce(clock.reading(at: span.upperBound)) { $0 - min($1.amount, 0) }
+    }
+
     private func isLive(_ key: HistoryRecord.Key, at time: Int64) -> Bool {
         clock.reading(at: time) / Format.millisecond <= key.expiresAt
     }

@@ -7,10 +7,12 @@ import RedlockCore
 struct Promise: Sendable {
     var until = Instant.distantPast
     var madeAt = Clock.never
+    /// The reading of the node's clock at which the key expires.
+    var expiresAt = Int64.min
     /// The node's standing when it granted the attempt; nil if it did not.
     var standing: Standing?
     /// How the node lost the key, or its last renewal. The next full renewal ends this.
-    var loss: HistoryRecord.Cause?
+    var loss: (cause: HistoryRecord.Cause, at: Int64)?
     var isByDeposed = false
     /// Whether the node has refused to set the key again.
     var isRepairRefused = false
@@ -29,6 +31,8 @@ struct MissingKey: Sendable {
     let promise: Promise
     /// How much longer the key should have lasted.
     let timeLeft: Int64
+    /// Whether the node's clock has passed the key's expiry.
+    let hasExpired: Bool
     /// When the holder got its lease; ``Clock/never`` while its attempt is under way.
     let grantedAt: Int64
     let dataLoss: DataLoss?
@@ -84,8 +88,8 @@ struct Promises: Sendable {
 
     mutating func release(_ attempt: Int32, on node: Int) { self[attempt, on: node].isReleased = true }
 
-    mutating func recordLoss(of attempt: Int32, on node: Int, cause: HistoryRecord.Cause) {
-        self[attempt, on: node].loss = cause
+    mutating func recordLoss(of attempt: Int32, on node: Int, cause: HistoryRecord.Cause, at now: Int64) {
+        self[attempt, on: node].loss = (cause, now)
     }
 
     mutating func apply(_ update: Update) {
@@ -115,8 +119,9 @@ extension RunState {
         if end >= update.promise.until {
             update.promise.until = end
             update.promise.madeAt = now
+            update.promise.expiresAt = nodes[node].clock.reading(at: now) + ttl.count
             // The new primary does not know what the old one grants.
-            update.promise.loss = byDeposed ? .restart : nil
+            update.promise.loss = byDeposed ? (.restart, now) : nil
             update.promise.isByDeposed = byDeposed
         }
         if command.isAcquire {
@@ -163,6 +168,7 @@ extension RunState {
         return MissingKey(
             holder: holder, competitor: competitor, node: node, at: moment, promise: promise,
             timeLeft: promise.lasts(until: time) ? (promise.until - time).count : 0,
+            hasExpired: nodes[node].highestReading(during: min(promise.madeAt, moment)...moment) >= promise.expiresAt,
             grantedAt: lease.map { leases[$0].grantedAt } ?? Clock.never, dataLoss: nodes[node].dataLoss,
             standing: standing(of: node, for: competitor, at: moment), quarantine: quarantine(of: node, for: competitor)
         )
@@ -173,9 +179,11 @@ extension RunState {
     private func presumedPromise(to lease: ObservedLease, on node: Int) -> Promise {
         let roundStart = max(lease.start, min(lease.end - options.ttl, lease.renewedAt)) - evidence.delay
         var promise = Promise(until: lease.validUntil, madeAt: roundStart)
-        if nodes[node].dataLoss?.at ?? -Clock.never >= roundStart { promise.loss = .restart }
+        if let loss = nodes[node].dataLoss, loss.at >= roundStart { promise.loss = (.restart, loss.at) }
         let shortage = lastFault([.nodeMemory], on: node, during: roundStart...now)
-        if nodes[node].unseenLossAt >= min(roundStart, shortage?.at ?? roundStart) { promise.loss = .unseen }
+        if nodes[node].unseenLossAt >= min(roundStart, shortage?.at ?? roundStart) {
+            promise.loss = (.unseen, nodes[node].unseenLossAt)
+        }
         return promise
     }
 }

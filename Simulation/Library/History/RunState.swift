@@ -88,7 +88,8 @@ extension RunState {
         case .sent(_, _, let client, let node): self[client: client, node: node].unanswered += 1
         case .replied(let client, let node, let count): self[client: client, node: node].unanswered -= count
         case .met(let client, let node, let handshake, let connection):
-            self[client: client, node: node].meet(handshake, over: connection, at: now, options: options)
+            self[client: client, node: node].meet(
+                handshake, over: connection, by: clients[client], at: now, options: options)
         case .connectionEnded(let client, let node): self[client: client, node: node].disconnect()
         case .nodeDeposed(let node): for client in clients.indices { self[client: client, node: node].disconnect() }
         case .clientEnded(let client, _): for node in nodes.indices { self[client: client, node: node].endProcess() }
@@ -130,7 +131,7 @@ extension RunState {
         case .keys(let node, let resource, let keys, let cause?):
             for key in nodes[node].liveKeys(resource, at: now) where key.attempt >= 0 {
                 let isKept = keys.contains { $0.attempt == key.attempt && $0.expiresAt >= key.expiresAt }
-                if !isKept { promises.recordLoss(of: key.attempt, on: node, cause: cause) }
+                if !isKept { promises.recordLoss(of: key.attempt, on: node, cause: cause, at: now) }
             }
         default: break
         }

@@ -48,6 +48,21 @@ extension Mutant {
                 "without-reclaim", summary: "a holder does not set a lost key again", killedBy: [.retention],
                 workload: { $0.repeatFault(.nodeKill) }),
             patched(
+                "lazy-reclaim", summary: "a holder that notices a loss of data waits for its next regular renewal",
+                killedBy: twoHolders,
+                workload: { $0.wipeBesideSlightFaults() }),
+            patched(
+                "late-reclaim", summary: "a holder reclaims after the quarantine", killedBy: [.repair],
+                workload: { $0.pauseHolderThroughQuarantine() }),
+            patched(
+                "missing-key-is-a-timeout", summary: "a holder goes on although its key is gone after the quarantine",
+                killedBy: [.lossNotice],
+                workload: { $0.pauseHolderThroughQuarantine() }),
+            patched(
+                "write-error-ignored", summary: "the quarantine runs while the node refuses writes",
+                killedBy: twoHolders,
+                workload: { $0.refuseWritesThroughQuarantine() }),
+            patched(
                 "reclaim-anywhere", summary: "a holder reclaims on a node that never had its key", killedBy: twoHolders,
                 workload: { $0.restartTheNodeOfARival() }),
             patched(
@@ -100,18 +115,45 @@ extension FaultSchedule {
         acquire(1, at: 1_000, wait: 15_000)
     }
 
-    /// With the default settings, a job's holder is cut off together with the old primary, which goes on renewing. A second job reaches
-    /// the new primary.
-    mutating func cutHolderOffWithOldPrimary() {
+    /// Replaces the run by one with the default settings, in which the first of two clients holds the lock.
+    private mutating func holdWithDefaults(nodes: Int = 1) {
         self = FaultSchedule(seed: seed)
-        options.nodes = 1
+        options.nodes = nodes
         options.clients = 2
-        options.jobClients = 2
-        options.showsReplicas = true
         options.scripted = true
         healAt = 0
         endAt = SimulationOptions.milliseconds(70_000)
         acquire(0, at: 100, autoRenew: true)
+    }
+
+    /// All nodes restart empty. None of the other faults keeps the holder from reclaiming a quorum.
+    mutating func wipeBesideSlightFaults() {
+        holdWithDefaults(nodes: 5)
+        fault(.clientClockRate, at: 200, clients: [1], for: 1, amount: 20_000_000)
+        fault(.nodeWipe, at: 2_000, nodes: Array(0..<5), for: 10)
+        fault(.clientPause, at: 2_500, clients: [0], for: 1)
+        fault(.partition, at: 2_500, nodes: [4], clients: [0], for: 10_000)
+    }
+
+    mutating func pauseHolderThroughQuarantine() {
+        holdWithDefaults()
+        fault(.clientPause, at: 500, clients: [0], for: 8_000)
+        fault(.nodeWipe, at: 1_000, nodes: [0], for: 100)
+    }
+
+    mutating func refuseWritesThroughQuarantine() {
+        holdWithDefaults()
+        fault(.nodeWipe, at: 1_000, nodes: [0], for: 100)
+        fault(.nodeMemory, at: 1_000, nodes: [0], for: 3_300, amount: 1_000, text: "noeviction")
+        acquire(1, at: 4_301)
+    }
+
+    /// A job's holder is cut off together with the old primary, which goes on renewing. A second job reaches
+    /// the new primary.
+    mutating func cutHolderOffWithOldPrimary() {
+        holdWithDefaults()
+        options.jobClients = 2
+        options.showsReplicas = true
         fault(.dialsFail, at: sometime, nodes: [0], clients: [0], for: 60_000)
         fault(.nodeDeposed, at: sometime, nodes: [0], for: 60_000, amount: 10)
         fault(.clientCrash, at: sometime, clients: [1], for: 100)
@@ -146,10 +188,9 @@ extension FaultSchedule {
     /// Pauses a client while its grant is under way. Meanwhile the only node restarts empty, and grants to another client.
     mutating func delayGrant() {
         script()
-        options.quarantine = SimulationOptions.milliseconds(1_000)
         options.nodeTimeout = SimulationOptions.milliseconds(5_000)
         acquire(0, at: 100)
-        fault(.clientPause, at: 100.1, clients: [0], for: 3_000)
+        fault(.clientPause, at: 100.1, clients: [0], for: 4_000)
         fault(.nodeKill, at: 200, nodes: [0], for: 100)
         acquire(1, at: 500)
     }
@@ -176,11 +217,11 @@ extension FaultSchedule {
         acquire(0, at: 100)
         fault(.nodePause, at: 2_900, nodes: [1], for: 3_300)
         fault(.partition, at: 2_900, nodes: [1], clients: [0], for: 20_000)
-        acquire(1, at: 3_000)
+        acquire(1, at: 4_000)
         // If the rival saw the restart, it would take the node's grant back.
-        fault(.partition, at: 3_050, nodes: [2], clients: [1], for: 20_000)
-        fault(.nodeKill, at: 3_100, nodes: [2], for: 100)
-        then(.extend, worker: 0, at: 4_000)
+        fault(.partition, at: 4_050, nodes: [2], clients: [1], for: 20_000)
+        fault(.nodeKill, at: 4_100, nodes: [2], for: 100)
+        then(.extend, worker: 0, at: 5_000)
     }
 
     /// An operator takes the lock away after its holder has renewed it, or reclaimed it.

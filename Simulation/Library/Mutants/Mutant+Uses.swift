@@ -17,6 +17,10 @@ extension Mutant {
                 killedBy: [.once],
                 workload: { $0.restartAllDuringJobs() }),
             patched(
+                "success-on-one-node", summary: "a success counts as stored although only one node has it",
+                killedBy: [.once],
+                workload: { $0.use(as: .kept) }),
+            patched(
                 "attempts-are-not-counted", summary: "a run that fails is tried again without a limit",
                 killedBy: [.once],
                 workload: { $0.use(as: .kept) }),

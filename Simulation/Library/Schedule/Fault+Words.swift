@@ -48,7 +48,7 @@ extension Fault {
         }
     }
 
-    private static func list(_ noun: String, indices: [Int]) -> String {
+    static func list(_ noun: String, indices: [Int]) -> String {
         "\(noun)\(indices.count == 1 ? "" : "s") " + indices.map { String($0 + 1) }.joined(separator: ",")
     }
 }

@@ -2,7 +2,7 @@ import RedlockCore
 
 /// A holder stops once it can know that no quorum has its key: when nodes have said so, or a second after their clocks were set forward.
 ///
-/// A node counts only if the holder, the node and their link were healthy meanwhile. A node that has lost its data does not count,
+/// A node counts only if the holder, the node and their link were healthy meanwhile. A quarantined node does not count,
 /// because the holder may reclaim the key there.
 struct LossNotice: Monitor {
     let readsTraffic = true
@@ -48,10 +48,11 @@ struct LossNotice: Monitor {
         guard run.promises[lease.attempt, on: node].madeAt < Clock.never else { return true }
         let link = run[client: lease.client, node: node]
         guard !run.hasKey(of: lease.attempt, on: node, at: run.now), link.unanswered == 0,
-            max(run.nodes[node].beganAt, link.mayWaitUntil) <= lease.start
+            run.options.toleratesAmnesia || run.nodes[node].beganAt <= lease.start
         else { return false }
         func isHealthy(since time: Int64) -> Bool {
-            link.readyAt <= time && run.isQuiet(lease.client, node: node, since: time)
+            link.readyAt <= time && link.quarantinedUntil < run.clients[lease.client].time(at: time)
+                && run.isQuiet(lease.client, node: node, since: time)
         }
         if let answeredAt = reportedMissing[lease.id]?[node], isHealthy(since: answeredAt) { return true }
         // A step that undoes another may fall between two readings.
@@ -60,6 +61,7 @@ struct LossNotice: Monitor {
             return false
         }
         let since = run.now - clockBound(run.options)
-        return run.promises[lease.attempt, on: node].loss == nil && step.at <= since && isHealthy(since: since)
+        return run.promises[lease.attempt, on: node].loss == nil && run.nodes[node].beganAt <= lease.start
+            && step.at <= since && isHealthy(since: since)
     }
 }

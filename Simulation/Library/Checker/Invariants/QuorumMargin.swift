@@ -8,10 +8,13 @@ struct QuorumMargin: Monitor {
     let readsTraffic = true
     /// In a live run, the nodes that lacked each open lease's key at their last reading.
     private var seenWithoutKey: [Int: NodeSet] = [:]
+    /// The clients that have asked for a lock.
+    private var contenders: [Int] = []
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
         guard run.evidence == .everything else { return observeLive(event, in: run, findings: &findings) }
         switch event {
+        case .after(.attempt(let client, _, _, _)) where !contenders.contains(client): contenders.append(client)
         case .lease(.opened(let id, _)), .lease(.closed(let id)): measure(run.leases[id], in: run, findings: &findings)
         case .before(.executed(let command)) where command.isRepair:
             for lease in run.leases.open where lease.attempt == command.attempt {
@@ -42,7 +45,7 @@ struct QuorumMargin: Monitor {
         let moment = min(run.now, lease.end - 1)
         guard moment >= lease.grantedAt, lease.attempt >= 0 else { return }
         // Clients differ only in their quarantines.
-        let competitors = run.nodes.contains { $0.dataLoss != nil } ? run.clients.indices : 0..<1
+        let competitors = run.nodes.contains { $0.dataLoss != nil } ? contenders : [lease.client]
         for competitor in competitors {
             let free = run.freeNodes(despite: lease, for: competitor, at: moment)
             check(lease, free: free, for: competitor, at: moment, in: run, findings: &findings)
@@ -60,7 +63,7 @@ struct QuorumMargin: Monitor {
         guard margin <= 0 else { return }
         findings.violate(
             .quorumMargin, excuse: run.excuse(forMarginOf: lease, without: free, for: competitor, at: moment),
-            message: "\(lease.holder) had a valid lease on \(lease.lock), but \(free.count) of "
+            message: "\(lease.holder) had been relying on \(lease.lock) while \(free.count) of "
                 + "\(Format.count(run.clients[lease.client].nodes.count, "node")) lacked its key, so a second holder was possible"
         )
     }

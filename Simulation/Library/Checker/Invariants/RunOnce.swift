@@ -40,7 +40,7 @@ struct RunOnce: Monitor {
                 }
             }
         case .after(.work(let caller, .storedSuccess(let number))):
-            self[run.callers[caller].resource, number].progress = .succeeded
+            if let lease = run.lease(of: caller) { succeed(number, under: lease, in: run, findings: &findings) }
         case .after(.work(let caller, .beganRun(let number))):
             if let lease = run.lease(of: caller) { begin(number, under: lease, in: run, findings: &findings) }
         default: break
@@ -50,6 +50,20 @@ struct RunOnce: Monitor {
     private subscript(resource: Int, number: Int64) -> Run {
         get { runs[resource]?[number] ?? Run() }
         set { runs[resource, default: [:]][number] = newValue }
+    }
+
+    /// A success that a quorum never had is a violation even if no later holder happens to miss it.
+    private mutating func succeed(
+        _ number: Int64, under lease: ObservedLease, in run: RunState, findings: inout Findings
+    ) {
+        self[lease.resource, number].progress = .succeeded
+        let job = self[lease.resource, number]
+        // After a loss, a node may have a higher version than the holder knows of, and ignore its write.
+        guard job.excuse == nil, job.copies.values.allSatisfy({ $0.lost == .attempts(0) }) else { return }
+        let client = run.clients[lease.client]
+        findings.expect(
+            client.isQuorum(client.nodes.filter { job.copies[$0]?.stored == .succeeded }), .once,
+            else: "\(lease.holder) was told that its success is stored, and no quorum has it")
     }
 
     private mutating func begin(_ number: Int64, under lease: ObservedLease, in run: RunState, findings: inout Findings)
