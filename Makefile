@@ -153,7 +153,7 @@ lint:
 
 sim: redlock-sim
 	@sim=$(built)-sim; set -e; \
-	"$$sim" scenario run --all; "$$sim" explore --depth 1; "$$sim" coverage; \
+	"$$sim" scenario run --all; "$$sim" explore --depth 1; "$$sim" coverage; "$$sim" cost; \
 	"$$sim" determinism --seeds 500; "$$sim" sweep --seeds $(SIM_SEEDS) --regressions Simulation/Regressions; \
 	"$$sim" sweep --profile fencing --seed 72000000 --seeds $(SIM_SEEDS); \
 	for profile in clock amnesia chaos operators rollout modes stores restarts; do \

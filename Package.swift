@@ -95,7 +95,7 @@ let simulation: [Target] = [
         linkerSettings: ["ssl", "crypto"].map { .linkedLibrary($0, .when(traits: ["TLS"])) }),
     // The simulator's faults on those servers.
     .target(
-        name: "RedlockLive", dependencies: ["CRedlockLivePage", "Redlock", "RedlockServers", "RedlockSimulation"],
+        name: "RedlockLive", dependencies: ["CRedlockLivePage", "RedlockAdmin", "RedlockServers", "RedlockSimulation"],
         path: "Simulation/Live"),
     .systemLibrary(name: "CRedlockLivePage", path: "Simulation/LivePage"),
     .target(name: "CRedlockClockShim", path: "Simulation/ClockShim"),

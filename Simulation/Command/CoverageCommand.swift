@@ -4,7 +4,7 @@ import RedlockSimulation
 /// `coverage`: a check that never runs under the shipped defaults says nothing about the product.
 enum CoverageCommand {
     static let subcommand = Subcommand(
-        "coverage", summary: "checks that every invariant is exercised with the library's default settings",
+        "coverage", summary: "checks that the default settings exercise every invariant",
         options: [.init("seeds", value: .text("N"), help: "most seeds of each profile (100)")],
         run: { try run(seeds: $0.number("seeds", 0...1_000_000, otherwise: 100)).rawValue })
 

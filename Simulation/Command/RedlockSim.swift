@@ -17,7 +17,7 @@ enum RedlockSim {
         ],
         forMaintainers: [
             SweepCommand.sweep, ReplayCommand.replay, ReplayCommand.shrink, MutantCommand.subcommand,
-            ExploreCommand.subcommand, SweepCommand.determinism, CoverageCommand.subcommand,
+            ExploreCommand.subcommand, SweepCommand.determinism, CoverageCommand.subcommand, CostCommand.subcommand,
         ])
 
     static func jobs(_ arguments: Arguments) throws(UsageError) -> Int {

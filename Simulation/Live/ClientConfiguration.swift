@@ -19,6 +19,7 @@ struct ClientConfiguration: Hashable, Sendable {
     var dataLossQuarantine: Int64
     var recovery: Int64
     var quarantines: Bool
+    var runsJobs: Bool
     var watchesClocks: Bool
     var fallbackDelay: Int64
     /// Zero for the library's default.
@@ -39,6 +40,7 @@ struct ClientConfiguration: Hashable, Sendable {
         dataLossQuarantine = options.runsJobs(client) ? options.quarantineTimes(of: client).job.count : quarantine
         fencing = client < options.fencedClients
         quarantines = options.toleratesAmnesia
+        runsJobs = options.runsJobs(client)
         watchesClocks = options.watchesClocks
         fallbackDelay = options.fallbackDelay(of: client)
     }
@@ -57,6 +59,7 @@ struct ClientConfiguration: Hashable, Sendable {
         configuration.automaticQuarantine.request = Nanoseconds(dataLossQuarantine)
         configuration.quarantine = quarantines ? .automatic : .off
         configuration.watchesClocks = watchesClocks
+        configuration.workload = runsJobs ? .job : .request
         configuration.fallbackDelay = .nanoseconds(fallbackDelay)
         if maximumHold > 0 { configuration.maximumHold = .nanoseconds(maximumHold) }
         if maximumAttempts > 0 { configuration.maximumAttempts = maximumAttempts }
@@ -70,7 +73,7 @@ struct ClientConfiguration: Hashable, Sendable {
             "drift_ppm": .number(driftPartsPerMillion), "loss_margin_us": .number(lossMargin / 1_000),
             "fencing": .bool(fencing), "quarantine_us": .number(quarantine / 1_000),
             "recovery_us": .number(recovery / 1_000), "data_loss_quarantine_us": .number(dataLossQuarantine / 1_000),
-            "quarantines": .bool(quarantines), "clock_watch": .bool(watchesClocks),
+            "quarantines": .bool(quarantines), "runs_jobs": .bool(runsJobs), "clock_watch": .bool(watchesClocks),
             "fallback_delay_us": .number(fallbackDelay / 1_000),
             "maximum_hold_us": .number(maximumHold / 1_000), "maximum_attempts": JSON(maximumAttempts),
         ])
@@ -102,6 +105,7 @@ struct ClientConfiguration: Hashable, Sendable {
         self.dataLossQuarantine = dataLossQuarantine * 1_000
         self.fencing = fencing
         self.quarantines = quarantines
+        runsJobs = json["runs_jobs"] == .bool(true)
         self.watchesClocks = watchesClocks
         self.fallbackDelay = fallbackDelay * 1_000
         self.maximumHold = maximumHold * 1_000

@@ -1,5 +1,8 @@
+internal import RedlockAdmin
 internal import RedlockHost
+internal import RedlockIO
 internal import RedlockPlatform
+internal import RedlockRedis
 internal import RedlockServers
 internal import RedlockSimulation
 
@@ -76,7 +79,11 @@ extension LiveRun {
     }
 
     /// Declares the new servers empty, so that the run does not begin with a quarantine. As in a simulation, a run begins with a snapshot.
-    func declareEmpty() {
+    func declareEmpty() throws {
+        for node in nodes where !node.isRedis {
+            try RecordEditor(NodeAddress(node.url(through: node.port, usesTLS: false)), keys: KeySpace(), for: .locks)
+                .declareEmpty()
+        }
         for case let server as LocalNode in nodes.map(\.server) {
             server.declareEmpty()
             if options.persistence == .snapshot { server.command("SAVE") }

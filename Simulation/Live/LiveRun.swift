@@ -97,7 +97,7 @@ package final class LiveRun {
     package func run() throws -> LiveResult {
         defer { cleanUp() }
         try startNodes()
-        declareEmpty()
+        try declareEmpty()
         try startClients()
         try checkOffsets()
         watches = nodes.filter(\.isRedis).map { KeyWatch($0, options: options, history: history) }

@@ -1,7 +1,8 @@
 // A quarantine that is shorter than the TTL, with clock drift and deposed primaries. `.ci/model` checks this rule:
 //
 //  1. A node that may have lost locks grants nothing for QUARANTINE. Holders reclaim their keys meanwhile.
-//  2. Until RECOVERY has passed, its grant counts only if all nodes grant. Renewals count normally.
+//  2. Until RECOVERY has passed, its grant counts only if all nodes grant. For a REQUEST, all nodes that answer are enough.
+//     Renewals count normally.
 //  3. An attempt that takes longer than QUARANTINE less drift fails.
 //
 // A vote counts only if its round began within CONFIRMATION after the server was last known not to be replaced.
@@ -33,6 +34,15 @@
 #define IS_RECOVERING false
 #else
 #define IS_RECOVERING (here.recovery > DRIFT)
+#endif
+
+// A node that is unreachable, failing or quarantined has no veto over a request. `silent` stands for all three.
+// One silent node is enough, because the rival needs the other two. Clock jumps are not modelled.
+// The holder's attempt need not wait for anybody, which includes all such cases.
+#if defined(REQUEST) || defined(JOB_SPARES_SILENT_NODES)
+#define MAY_BE_SILENT true
+#else
+#define MAY_BE_SILENT false
 #endif
 
 #if defined(SLOW_ATTEMPT_COUNTS)
@@ -101,6 +111,7 @@ typedef Node {
     byte votes;      // These clients have the node's vote in their round.
     byte full_votes; // For these clients, that vote counts towards a quorum.
     byte due;        // The key that the node has confirmed to the holder should last for these ticks.
+    bool silent;     // The node gives the rival no vote.
     bool protects    // Only the properties use this, and explain it.
 };
 
@@ -133,7 +144,15 @@ hidden byte i, spare;
 // LATE_RECLAIM_PROTECTS shows that the guarantee cannot say more.
 
 #define is_key_due (nodes[0].due > DRIFT || nodes[1].due > DRIFT || nodes[2].due > DRIFT)
-#define is_exposed (QUARANTINE < RECOVERY && is_key_due && !nodes[0].protects && !nodes[1].protects && !nodes[2].protects)
+#ifdef REQUEST
+// Against a request, a minority protects the holder only if it answers.
+#define vetoes(n) (nodes[n].protects && !nodes[n].silent)
+#else
+#define vetoes(n) nodes[n].protects
+#endif
+#define hides_key(n) (nodes[n].silent && has(servers[n].key, HOLDER))
+#define is_minority (nodes[0].protects + nodes[1].protects + nodes[2].protects < QUORUM)
+#define is_exposed (QUARANTINE < RECOVERY && is_key_due && is_minority && !vetoes(0) && !vetoes(1) && !vetoes(2))
 bool was_exposed;
 hidden byte one_holder, unreached;
 
@@ -141,6 +160,7 @@ hidden byte one_holder, unreached;
 #define EXCEPTION 1
 #define UNANIMOUS_GRANT 2
 #define RECLAIMED_KEY 3
+#define SILENT_LAST_KEY 4
 #ifndef GOAL
 #define GOAL 0
 #endif
@@ -150,6 +170,7 @@ inline check_grant() {
     one_holder = c == HOLDER || was_exposed;
     assert(one_holder);
     reach(EXCEPTION, c == RIVAL && was_exposed);
+    reach(SILENT_LAST_KEY, c == RIVAL && (hides_key(0) || hides_key(1) || hides_key(2)));
     reach(UNANIMOUS_GRANT, count(full_votes, c) < QUORUM)
 }
 
@@ -170,7 +191,8 @@ inline begin_round(ticks) {
     me.limit = min(ticks, VALIDITY); me.round = VALIDITY
 }
 
-#define may_win(c) (count(full_votes, c) >= QUORUM || count(votes, c) == NODES)
+#define agrees(n, c) (n >= NODES || has(nodes[n].votes, c) || MAY_BE_SILENT && (c == HOLDER || nodes[n].silent))
+#define may_win(c) (count(full_votes, c) >= QUORUM || count(votes, c) >= QUORUM && agrees(0, c) && agrees(1, c) && agrees(2, c))
 inline win() {
     printf("client %d holds for %d ticks\n", c, me.round);
     when(me.phase == ASKING, check_grant());
@@ -266,7 +288,7 @@ inline settle() {
     i = 0;
     do
     :: i < NODES - 1 && rank(i) > rank(i + 1) ->
-        swap(nodes, i, votes); swap(nodes, i, full_votes); swap(nodes, i, due); swap(nodes, i, protects);
+        swap(nodes, i, votes); swap(nodes, i, full_votes); swap(nodes, i, due); swap(nodes, i, protects); swap(nodes, i, silent);
         swap_servers(key); swap_servers(left); swap_servers(recovery); swap_servers(claimed);
         swap_servers(deposed); swap_servers(age); swap_servers(counted);
         i = 0
@@ -279,7 +301,7 @@ inline settle() {
 
 // ---- All runs ----
 
-#define is_running (clients[RIVAL].phase != HOLDING && (!was_exposed || GOAL == EXCEPTION))
+#define is_running (clients[RIVAL].phase != HOLDING && (!was_exposed || GOAL == EXCEPTION || GOAL == SILENT_LAST_KEY))
 
 active [6] proctype server() provided (is_running) {
     byte s = _pid, c;
@@ -289,6 +311,8 @@ end:
         if
         :: d_step { exists && may_grant(HOLDER) -> grant() }
         :: d_step { exists && may_grant(RIVAL) -> c = RIVAL; grant() }
+        :: d_step { MAY_BE_SILENT && s < NODES && clients[RIVAL].phase == ASKING && !nodes[0].silent && !nodes[1].silent && !nodes[2].silent ->
+            printf("node %d is silent\n", s); node.silent = true }
         :: d_step { exists && may_renew -> renew() }
         :: d_step { exists && may_repair -> printf("server %d runs a repair\n", s); set_key(me.valid + DRIFT, me.valid) }
         :: d_step { here.left > 0 && here.left <= DRIFT -> printf("server %d is a tick ahead\n", s); shorten_key(s) }

@@ -14,7 +14,8 @@
     F(mariadb_connection) F(mysql_affected_rows) F(mysql_close) F(mysql_errno) F(mysql_error) F(mysql_fetch_row) \
     F(mysql_field_count) F(mysql_free_result) F(mysql_get_socket) F(mysql_get_ssl_cipher) F(mysql_init) \
     F(mysql_more_results) F(mysql_next_result_cont) F(mysql_next_result_start) F(mysql_num_fields) \
-    F(mysql_options) F(mysql_optionsv) F(mysql_query) F(mysql_real_connect) F(mysql_real_query_cont) \
+    F(mysql_options) F(mysql_optionsv) F(mysql_query) F(mysql_real_connect_cont) F(mysql_real_connect_start) \
+    F(mysql_real_query_cont) \
     F(mysql_real_query_start) F(mysql_server_init) F(mysql_store_result) F(mysql_store_result_cont) \
     F(mysql_store_result_start)
 

@@ -9,7 +9,8 @@ extension Redlock {
         ///
         /// It begins when the first client notices a restart, a failover or a `FLUSHALL`, and stores that under the key
         /// `redlock:node` after the ``keyPrefix``. Holders set their keys again meanwhile, and calls wait instead of failing. Until
-        /// 36 s have passed, the node's grant counts only if all nodes grant. No attempt may take longer than the shortest quarantine.
+        /// 36 s have passed, the node's grant counts only if all nodes that answer grant; a job needs all nodes.
+        /// No attempt may take longer than the shortest quarantine.
         ///
         /// **A second holder is possible if nodes lose a holder's key, and the holder does not restore it within the shortest
         /// quarantine among the clients of that lock.** ``Quarantine/fixed(_:)`` can rule that out. The rule follows the grace period
@@ -19,21 +20,23 @@ extension Redlock {
         /// The times unless the quarantine is fixed. The command, whose requests are all jobs, and experiments have others.
         package var automaticQuarantine = QuarantineTimes.standard
 
+        /// What `withLock`, `acquire` and their variants count as.
+        package var workload = Workload.request
+
         /// Whether this client watches the wall clocks of the nodes and of this machine. Default true.
         ///
         /// A node whose clock is set forward, or runs too fast, expires its keys early. So the client reads each node's
-        /// clock (`TIME`) with every renewal, and otherwise at most once a second along with other commands. It sends
+        /// clock (`TIME`) at most once a second along with other commands. It sends
         /// `TIME` by itself only while a lease is held.
         ///
-        /// If a node's clock gained on the client's by more than the drift, the node's grants do not count any more. A
-        /// lease that needs them is lost. The node is in quarantine until all locks that the jump can concern have
-        /// expired, at most for 36 s, or for a longer ``quarantine``. The same happens if a lock of this process is gone from a node before
-        /// its time while another node has it.
+        /// If a node's clock gains on the client's, holders renew at once. After a gain of more than 3 s, this client also applies the
+        /// ``quarantine`` to that node. A key that vanishes is repaired if a quorum still has it; otherwise the lease is lost at once.
         ///
         /// If the wall clock of this machine gains on its boot clock, held leases are renewed at once. A lease that
         /// may be over is not valid before its renewal.
         ///
-        /// If false, jumps go unnoticed, and the order of waiters may be off by the difference between the nodes' clocks.
+        /// If false, jumps go unnoticed, a missing key ends a lease at once only if a quorum reports it,
+        /// and the order of waiters may be off by the difference between the nodes' clocks.
         /// docs/guarantees.md says how late a jump is noticed.
         public var watchesClocks = true
 
@@ -46,10 +49,10 @@ extension Redlock {
         /// for the transaction under way. With etcd it may take four times as long.
         ///
         /// The silence timeout is ten times this, and at least 1 s. If a node leaves a command unanswered for that
-        /// long, the client closes the connection and connects again.
+        /// long, the client closes the connection and connects again. It does so at once if the node answers on a new connection.
         public var nodeTimeout: Duration = .milliseconds(500)
 
-        /// How long each try to connect and sign in may take. Default 2 s; 1 ms to 1 minute.
+        /// How long each try to connect and sign in may take. Default 2 s; 1 ms to 1 minute. A SQL server gets at least 10 s.
         ///
         /// Requests of a new client wait for its first try, and the ``nodeTimeout`` begins after that. When the nodes
         /// stop answering, requests wait this long for them to come back. After that they fail at the end of their own wait.

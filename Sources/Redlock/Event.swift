@@ -80,6 +80,9 @@ extension Redlock {
             /// A node grants no new lock for ``Event/remaining``, because it may have lost locks that it granted.
             /// ``Event/reason`` says why. See ``Configuration/quarantine`` and ``Configuration/watchesClocks``.
             public static let nodeQuarantined = Kind(rawValue: "nodeQuarantined")
+            /// A node's clock has gained on this machine's, or a key has vanished from it. Holders renew or repair their keys.
+            /// ``Event/reason`` has the details. At most once a minute for each node.
+            public static let nodeExpiresEarly = Kind(rawValue: "nodeExpiresEarly")
             /// A quarantine is over, and the node grants to requests again. Jobs may have to wait longer.
             public static let nodeQuarantineEnded = Kind(rawValue: "nodeQuarantineEnded")
             /// A node is the same server as another node of the list. ``Event/reason`` names the other node, which

@@ -9,7 +9,7 @@ extension Redlock {
         public let voting: Int
         /// How many votes a lock needs: more than half of the nodes.
         public let quorum: Int
-        /// How many of the voting nodes may fail, and locks can still be acquired.
+        /// How many voting nodes may fail without stopping requests. After a loss of data, jobs may need all nodes.
         public let spare: Int
         /// Whether the voting nodes can grant a lock. It stays true in a short quarantine, because requests wait for its end.
         public let hasQuorum: Bool

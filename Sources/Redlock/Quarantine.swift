@@ -30,11 +30,9 @@ extension Quarantine {
         case .dataLoss(.firstUse), .dataLoss(.declaredEmpty): "it is new, or has restarted without its data"
         case .dataLoss(.lostData): "it may have lost locks in a restart, a failover or a flush"
         case .dataLoss(.restored): "it was marked as restored from a backup"
-        case .recovering: "it is new or has lost data recently, so its grant counts only if all nodes grant"
+        case .recovering: "it is new or has lost data recently, so a job needs the grants of all nodes"
         case .clockJumped(let gain):
             "its clock jumped forward by \(gain.millisecondsRoundedUp) ms, so its locks may have expired early"
-        case .keyGone(let early):
-            "it lost a lock \(early.millisecondsRoundedUp) ms before its expiry, and may have lost others"
         }
     }
 }

@@ -119,7 +119,7 @@ public final class Redlock: Sendable {
         self.databases = databases
         plainRequest = AcquireRequest(
             key: [], ttl: .zero, deadline: .distantFuture, maximumAttempts: configuration.maximumAttempts,
-            maximumHold: configuration.maximumHold.map { Nanoseconds($0) })
+            maximumHold: configuration.maximumHold.map { Nanoseconds($0) }, workload: configuration.workload)
         let observers = Observers(configuration.observers)
         let isPartitioned = configuration.partitions > 1
         var drivers: [Driver] = []

@@ -5,9 +5,11 @@ import RedlockPlatform
 
 /// The options of all subcommands that hold locks, and the settings that they mean.
 enum ClientOptions {
-    static let quarantine = Option("quarantine", value: .text("TIME|off"), help: "pause after a failover (36s)")
-        .orVariable(
-            "REDLOCK_QUARANTINE")
+    static let quarantine = Option(
+        "quarantine", value: .text("TIME|off"), help: "after data loss (3s if it looks new, else 36s)"
+    )
+    .orVariable(
+        "REDLOCK_QUARANTINE")
     static let options =
         NodeOptions.options
         + [
@@ -22,6 +24,7 @@ enum ClientOptions {
     static func configuration(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration {
         var configuration = Redlock.Configuration()
         configuration.automaticQuarantine.request = configuration.automaticQuarantine.job
+        configuration.workload = .job
         if let time = try arguments.time("node-timeout", Redlock.Configuration.nodeTimeoutLimits) {
             configuration.nodeTimeout = time
             // A handshake takes several round trips.

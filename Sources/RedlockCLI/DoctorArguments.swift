@@ -21,7 +21,7 @@ struct DoctorArguments: Sendable {
             .init("resource", value: .bytes("NAME"), help: "check the lock NAME and its counter; repeatable"),
             Option("ttl", value: .text("TIME"), help: "the TTL that has to survive a failover (30s)").orVariable(
                 "REDLOCK_TTL"),
-            .init("timeout", value: .text("TIME"), help: "time limit for all nodes together (3s)"),
+            .init("timeout", value: .text("TIME"), help: "time limit for all nodes together (3s; SQL 13s)"),
             .init("watch", help: "repeat the examination, and print what changes"),
             .init("interval", value: .text("TIME"), help: "time between examinations with --watch (2s)"),
             .init("json", help: "print a JSON object for each examination"),
@@ -37,7 +37,11 @@ struct DoctorArguments: Sendable {
         expected.ttl = Nanoseconds(try ClientOptions.ttl(arguments))
         expected.quarantines = clients.quarantine != .off
         expected.quarantineTimes = clients.quarantineTimes
-        expected.timeout = Nanoseconds(try arguments.time("timeout", Self.timeoutLimits) ?? .seconds(3))
+        // A wrong node list is reported later, so that it hides no wrong option.
+        let addresses = (try? NodeOptions.addresses(arguments)) ?? []
+        let slowestDial = addresses.map(\.store.capabilities.shortestDialTimeout).reduce(.zero, max)
+        expected.timeout =
+            try arguments.time("timeout", Self.timeoutLimits).map { Nanoseconds($0) } ?? .seconds(3) + slowestDial
         let prefix = arguments.bytes("key-prefix")
         expected.knowsPrefix = prefix != nil
         // The key belongs to no client, so the trials change nothing.

@@ -1,3 +1,4 @@
+import RedlockAdmin
 import RedlockCommandSupport
 import RedlockCore
 import RedlockIO
@@ -13,8 +14,8 @@ enum InitCommand {
         "init", summary: "prepares new nodes, so that they grant at once",
         options: NodeOptions.options + [.init("dry-run", help: "change nothing; print the SQL")],
         notes: """
-            It declares Redis nodes empty, unless clients have used any of the nodes. Never
-            run it after a restart. On SQL servers it creates the table.
+            It declares the nodes empty, unless clients have used any of them. Never run
+            it after a loss of data. On SQL servers it also creates the table.
             exit: 0 done, 69 a node is in use or was not prepared, 64 wrong arguments
             example: redlock init --node redis://a --node redis://b --node redis://c
             """,
@@ -26,57 +27,45 @@ enum InitCommand {
         let keySpaces = try NodeOptions.keySpaces(arguments)
         let isDry = arguments.has("dry-run")
         let isComplete = await Task.detached {
-            var declared: [NodeAddress] = []
-            let hasTables = addresses.count { makeTable(at: $0, isDry: isDry, declared: &declared) } == addresses.count
-            return hasTables
-                && (isDry || declareEmpty(addresses.filter { !declared.contains($0) }, keySpaces: keySpaces))
+            let hasTables = addresses.count { makeTable(at: $0, isDry: isDry) } == addresses.count
+            return hasTables && (isDry || declareEmpty(addresses, keySpaces: keySpaces))
         }.value
         return isComplete ? 0 : ExitCode.unavailable
     }
 
     /// Returns false if the node needs a table, and has none.
-    ///
-    /// - Parameter declared: Gets the address if its table is new.
-    private static func makeTable(at address: NodeAddress, isDry: Bool, declared: inout [NodeAddress]) -> Bool {
+    private static func makeTable(at address: NodeAddress, isDry: Bool) -> Bool {
         #if PostgreSQL || MySQL
         if let statements = SQLTable.statements(for: address) {
             guard !isDry else {
                 Console.say("-- \(address.databaseDescription), \(address.store.name)\n\(statements)")
                 return true
             }
-            let outcome = address.reportingFailure {
-                let outcome = try SQLTable.make(at: address)
-                // A replica that has the table without a record would take it for a new one after its promotion.
-                let node = try RecordEditor(address, keys: KeySpace(), for: .locks)
-                if node.facts.record == nil {
-                    try node.declareEmpty()
-                    declared.append(address)
-                }
-                return outcome
-            }
-            guard let outcome else { return false }
+            guard let outcome = address.reportingFailure({ try SQLTable.make(at: address) }) else { return false }
             Console.say("\(address): the table redlock \(outcome == .made ? "was created" : "is there already")")
             return true
         }
         #endif
-        if isDry || address.store != .redis {
-            Console.say("\(isDry ? "-- " : "")\(address): \(address.store.name) needs no table")
-        }
+        if isDry { Console.say("-- \(address): \(address.store.name) needs no table") }
         return true
     }
 
-    /// Gives each Redis node a record without a quarantine. A node without a record beside one that has a record may have lost
+    /// Gives each node a record without a quarantine. A node without a record beside one that has a record may have lost
     /// its locks, so every node must answer, and none may have one.
     private static func declareEmpty(_ addresses: [NodeAddress], keySpaces: [KeySpace]) -> Bool {
-        guard addresses.contains(where: { $0.store == .redis }) else { return true }
         let nodes = addresses.compactMap { address in
             address.reportingFailure {
                 (address: address, editors: try RecordEditor.all(of: address, keySpaces: keySpaces, for: .locks))
             }
         }
         let isComplete = nodes.count == addresses.count
-        let redisEditors = nodes.filter { $0.address.store == .redis }.flatMap(\.editors)
-        if isComplete, redisEditors.allSatisfy({ $0.facts.ownRecord?.cause == .declaredEmpty }) {
+        // On a SQL server, `init` may be part of a migration that runs again and again.
+        let arePrepared = nodes.allSatisfy { address, editors in
+            editors.allSatisfy {
+                address.hasTable ? $0.facts.record != nil : $0.facts.ownRecord?.cause == .declaredEmpty
+            }
+        }
+        if isComplete, arePrepared {
             Console.say("the nodes are prepared already")
             return true
         }
@@ -86,7 +75,7 @@ enum InitCommand {
             Console.complain("redlock: no node was declared empty")
             return false
         }
-        return nodes.filter { $0.address.store == .redis }.allSatisfy { address, editors in
+        return nodes.allSatisfy { address, editors in
             guard address.reportingFailure({ try editors.forEach { try $0.declareEmpty() } }) != nil else {
                 return false
             }
@@ -94,4 +83,18 @@ enum InitCommand {
             return true
         }
     }
+}
+
+extension NodeAddress {
+    /// Does something with this node. Prints the error and returns nil if it fails.
+    func reportingFailure<Value>(_ body: () throws -> Value) -> Value? {
+        do {
+            return try body()
+        } catch {
+            Console.complain("redlock: \(self): \(error)")
+            return nil
+        }
+    }
+
+    fileprivate var hasTable: Bool { store == .postgreSQL || store == .mariaDB }
 }

@@ -8,7 +8,8 @@ import RedlockRedis
 /// The client of subcommands that inspect locks and acquire none.
 struct ReadOnlyClient {
     static let options: [Option] =
-        [Option("timeout", value: .text("TIME"), help: "how long to wait for a node (1s)")] + NodeOptions.options
+        [Option("timeout", value: .text("TIME"), help: "how long to wait for a node (1s; SQL dials 10s)")]
+        + NodeOptions.options
 
     private static let timeoutLimits: ClosedRange<Duration> = .milliseconds(10) ... .seconds(60)
 

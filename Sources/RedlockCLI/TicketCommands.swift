@@ -1,5 +1,6 @@
 import Redlock
 import RedlockCommandSupport
+import RedlockCore
 import RedlockPlatform
 
 /// `redlock acquire`, `redlock extend` and `redlock release`: a lock for scripts whose steps are different processes. The lease
@@ -103,6 +104,8 @@ enum TicketCommands {
         var configuration = try ClientOptions.configuration(arguments)
         // The nodes have to be connected first, and there is one attempt.
         if !arguments.has("node-timeout") { configuration.nodeTimeout = .seconds(1) }
+        // No attempt outlasts the shortest quarantine, which a slow dial would. A ticket sets no key, so a longer one costs nothing.
+        configuration.automaticQuarantine.shortest = configuration.automaticQuarantine.job
         let prefix = ticket.keyPrefix
         if prefix != configuration.keyPrefixBytes {
             Console.complain("redlock: the ticket was made with --key-prefix \(prefix.shellWord), so that is used")

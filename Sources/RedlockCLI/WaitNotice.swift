@@ -2,7 +2,7 @@ import Redlock
 
 /// Decides what to print while the program waits for a lock, so that no wait that needs a person is silent.
 struct WaitNotice: Sendable {
-    /// How long there must be no quorum before a line says so.
+    /// How long there must be no quorum before a line says so. A quarantined lock may turn out to be held meanwhile.
     private static let outageNoticeDelay = Duration.milliseconds(400)
     /// The least time between two lines with different causes, and with the same cause.
     private static let shortestPause = Duration.seconds(10)
@@ -72,8 +72,8 @@ struct WaitNotice: Sendable {
 
     private func isDue(at now: ContinuousClock.Instant) -> Bool {
         guard let since = noQuorumSince else { return printed.map { $0.cause != .holder } ?? false }
-        if cause == .quarantine, printed?.cause != .quarantine { return true }
         guard now - since >= Self.outageNoticeDelay else { return false }
+        if cause == .quarantine, printed?.cause != .quarantine { return true }
         return printed.map { now - $0.at >= (cause.isNew(since: $0.cause) ? Self.shortestPause : Self.repetition) }
             ?? true
     }

@@ -40,6 +40,10 @@ final class Policy: Sendable {
         longestAttempt = Rules.longestAttempt(parameters)
     }
 
+    func dialTimeout(of node: Int) -> Nanoseconds {
+        max(parameters.connectTimeout, parameters.slowDials.nodes.contains(node) ? parameters.slowDials.timeout : .zero)
+    }
+
     func retryDelay(random: UInt64) -> Nanoseconds {
         Rules.retryDelay(parameters.retryDelay, jitter: parameters.retryJitter, random: random)
     }

@@ -270,10 +270,10 @@ extension Engine {
         let soon = policy.parameters.quarantines ? now + policy.times.reaction : now
         let granting = nodes.granting(.request, by: soon, at: Context(now: now, policy: policy))
         let voting = granting.filter(nodes.isResponsive).subtracting(refusing)
-        let quorum = nodes.grantQuorum(at: soon, policy: policy)
+        let quorum = nodes.grantQuorum(for: .request, at: soon, policy: policy)
         return Health(
-            voting: voting, hasQuorum: quorum.isMet(by: voting),
-            spare: policy.quorum.spare(among: voting.subtracting(quorum.recovering)),
+            voting: voting, hasQuorum: quorum.isMet(byOnly: voting),
+            spare: policy.quorum.spare(among: voting),
             leases: requests.locks.heldCount,
             waiting: requests.locks.used.count { requests.locks[$0].machine.isUndecided },
             owedReleases: nodes.all.reduce(0) { $0 + nodes.owedReleases(of: $1) }, commands: nodes.commands)

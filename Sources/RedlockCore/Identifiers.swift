@@ -53,6 +53,8 @@ enum Purpose: Hashable, Sendable {
     case extend(LockID, round: UInt32)
     case repair(LockID, round: UInt32)
     case release(LockID)
+    /// See ``HolderLookup``.
+    case lookup(LockID)
     case adminRequest(AdminRequestID)
     /// Nobody counts its vote.
     case none
@@ -60,7 +62,7 @@ enum Purpose: Hashable, Sendable {
     var lock: LockID? {
         switch self {
         case .attempt(let lock, _), .raise(let lock, _, _), .extend(let lock, _), .repair(let lock, _),
-            .release(let lock):
+            .release(let lock), .lookup(let lock):
             lock
         case .adminRequest, .none: nil
         }

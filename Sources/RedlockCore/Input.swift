@@ -127,6 +127,10 @@ package enum Report: Sendable {
     case answersAgain(node: Int)
     case quarantined(node: Int, Quarantine)
     case quarantineOver(node: Int)
+    /// The node's clock has gained on ours, or it lacks a key that should have lasted this much longer. Together at most once in
+    /// ``Limits/warningInterval`` for each node.
+    case clockGained(node: Int, by: Nanoseconds)
+    case keyVanished(node: Int, early: Nanoseconds)
     /// The node is the same server as another node, which has the server's vote. Once, until the pair changes.
     case sameServer(node: Int, as: Int)
     /// A fact that should be known about a node cannot be found out, and why. Once for each node and fact.

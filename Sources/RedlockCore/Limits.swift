@@ -90,6 +90,12 @@ package enum Limits {
     /// The longest time between two renewals. A holder survives an outage of its TTL, less this time and the loss margin.
     static let renewalInterval = Nanoseconds.seconds(5)
 
+    /// The largest gain of a node's clock between two readings that begins no quarantine.
+    static let clockCorrection = Nanoseconds.seconds(3)
+
+    /// The shortest time between two reports that keys of one node may end early.
+    static let warningInterval = Nanoseconds.seconds(60)
+
     /// The shortest time between a probe and the one before a renewal.
     static let probeIntervalOfRenewals = Nanoseconds.milliseconds(100)
 

@@ -13,6 +13,8 @@ package struct Parameters: Sendable {
     package var hasQueues = false
     /// How long a node may take to be connected and identified.
     package var connectTimeout: Nanoseconds = .seconds(1)
+    /// The nodes that get at least this time instead. See ``Capabilities/shortestDialTimeout``.
+    package var slowDials = (nodes: NodeSet(), timeout: Nanoseconds.zero)
     /// How long a connection with unanswered commands may stay silent before it is closed and dialled again.
     package var silenceTimeout: Nanoseconds = .seconds(2)
     /// The least and the greatest ``InFlightLimit`` of a node, in commands. Only tests and the simulator change it.
@@ -29,7 +31,7 @@ package struct Parameters: Sendable {
     package var quarantines = false
     /// The nodes whose votes need a recent ``Confirmation``.
     package var confirmed = NodeSet()
-    /// Its recovery time also applies with the quarantine off: to clocks that jump, lost keys and aliases.
+    /// Its recovery time also applies with the quarantine off, to aliases.
     package var quarantineTimes = QuarantineTimes.standard
     /// For how long after a node has stopped answering requests wait for it; see ``Interruption``.
     package var reconnectWait = Nanoseconds.zero

@@ -180,9 +180,6 @@ package struct Loss: Hashable, Sendable {
         case expired
         /// A quorum of nodes does not have the key any more. Another client may have the lock already.
         case taken
-        /// A node's wall clock was set forward, and without that node no quorum has the key. Another client may
-        /// have the lock.
-        case clockJumped
         /// A node lost the key before its time, and without that node no quorum has the key. Another client may
         /// have the lock.
         case keyGone

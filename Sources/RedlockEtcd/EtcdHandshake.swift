@@ -11,7 +11,7 @@ extension NodeFacts {
     init(cluster id: String, read: JSON, date: Int64?) {
         let clock = date.flatMap { Answer.clock(microseconds: Int64(UInt32(clamping: $0)) * 1_000_000).wallClock }
         let record = read.responses.first?.pair.map { String(decoding: $0.value, as: UTF8.self) }
-        self.init(name: id, durableAs: id, clock: clock, record: record)
+        self.init(name: id, incarnation: id, clock: clock, record: record)
         if clock == nil { hidden = "its answers have no date" }
     }
 }

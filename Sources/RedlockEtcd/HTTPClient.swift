@@ -105,6 +105,9 @@ extension HTTPClient {
         // Signals would be handled for the whole process.
         unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_NOSIGNAL, 1)
         unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_PROXY, "")
+        unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_TCP_KEEPALIVE, 1)
+        unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_TCP_KEEPIDLE, Int(KeepAlive.idleSeconds))
+        unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_TCP_KEEPINTVL, Int(KeepAlive.intervalSeconds))
         // A cancelled request must end its connection, and not one stream of it.
         unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_HTTP_VERSION, CURL_HTTP_VERSION_1_1)
         unsafe redlock_curl_close_on_exec(libcurl, easy)

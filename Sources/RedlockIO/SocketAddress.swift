@@ -81,9 +81,9 @@ package struct SocketAddress: Sendable {
         if family != AF_UNIX {
             var on: Int32 = 1
             let size = socklen_t(MemoryLayout<Int32>.size)
-            // Send each small write at once, and detect peers that vanished while the connection was idle.
+            // Send each small write at once.
             _ = unsafe setsockopt(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, &on, size)
-            _ = unsafe setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &on, size)
+            KeepAlive.enable(on: descriptor)
         }
         let status = unsafe bytes.withUnsafeBytes {
             unsafe connect(descriptor, $0.baseAddress!.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count))

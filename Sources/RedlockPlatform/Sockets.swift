@@ -50,3 +50,28 @@ func setFlags(of descriptor: Int32, blocks: Bool) {
     if !blocks { _ = fcntl(descriptor, F_SETFL, O_NONBLOCK) }
 }
 #endif
+
+/// TCP keepalive. The system's default of two hours is longer than a NAT or a load balancer remembers an idle connection.
+package enum KeepAlive {
+    /// The seconds of silence before the first probe, and between two probes.
+    package static let idleSeconds: Int32 = 15
+    package static let intervalSeconds: Int32 = 5
+    /// How many probes may go unanswered before the connection ends.
+    package static let probes: Int32 = 3
+
+    /// Has no effect on a socket that is not for TCP.
+    package static func enable(on descriptor: Int32) {
+        func set(_ option: Int32, to value: Int32, level: Int32 = Int32(IPPROTO_TCP)) {
+            var value = value
+            _ = unsafe setsockopt(descriptor, level, option, &value, socklen_t(MemoryLayout<Int32>.size))
+        }
+        set(SO_KEEPALIVE, to: 1, level: SOL_SOCKET)
+        #if canImport(Darwin)
+        set(TCP_KEEPALIVE, to: idleSeconds)
+        #else
+        set(TCP_KEEPIDLE, to: idleSeconds)
+        #endif
+        set(TCP_KEEPINTVL, to: intervalSeconds)
+        set(TCP_KEEPCNT, to: probes)
+    }
+}

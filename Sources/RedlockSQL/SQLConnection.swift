@@ -11,6 +11,9 @@ protocol SQLConnection: AnyObject {
     /// Whether it can subscribe to keys. Known when it is open.
     var canListen: Bool { get }
 
+    /// When the name lookup had ended, on the `BootClock`. Known when it is open.
+    var resolvedAt: Int64? { get }
+
     /// Ends it without an event.
     ///
     /// - Parameter discardUnsent: Whether to drop what has not left this machine, and not to send it later.

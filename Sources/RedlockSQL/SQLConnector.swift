@@ -12,11 +12,15 @@ struct DialFailure: Error, Hashable {
     }
 }
 
+/// How long a host may take to accept the TCP connection, in milliseconds. It is shorter than a whole dial, so that a holder does not
+/// wait for a dead host while the quarantine of its successor runs out.
+let tcpConnectTimeout: Int32 = 2_000
+
 /// Connects to one server on another thread: the client libraries block while they look up names and read files.
 struct SQLConnector<Handle> {
     typealias Outcome = Result<Handle, DialFailure>
 
-    /// A dial to a server that is gone lasts for ``SQLTable/timeoutSeconds``. Later dials must not wait for it: the address may have moved.
+    /// A dial to a server that hangs lasts for ``SQLTable/timeoutSeconds``. Later dials must not wait for it: the address may have moved.
     private static var threads: Int { 8 }
 
     private let dials: BlockingWork<Outcome>

@@ -13,7 +13,7 @@ extension Handshake {
     /// 7. the name of the server and its table. A restart keeps it. A replica has another one, also after its promotion;
     /// 8. the name of this process of the server;
     /// 9. the name of its Galera cluster; null for a standalone server.
-    init(facts row: [String?]) {
+    init(facts row: [String?], lookupTime: Nanoseconds = .zero) {
         guard row.count == 9, let server = row[6], let process = row[7] else {
             self = .unfit("the server did not identify itself")
             return
@@ -26,9 +26,10 @@ extension Handshake {
         let cluster = row[8]
         let incarnation = cluster ?? (isDurable ? server : server + process)
         var facts = NodeFacts(
-            name: cluster ?? process, durableAs: String(incarnation.utf8.digest, radix: 16),
+            name: cluster ?? process, incarnation: String(incarnation.utf8.digest, radix: 16),
             clock: Answer.clock(microseconds: row[4].flatMap { Int64($0) }).wallClock,
             record: row[3] == "" ? nil : row[3])
+        facts.lookupTime = lookupTime
         facts.isReplica = row[1] == "1"
         if !isDurable { facts.remarks = [Self.notDurable] }
         self = .server(facts)

@@ -19,6 +19,7 @@ final class SQLLink {
     private let connection: any SQLConnection
     private let time: TimeSource
     private let handler: (LinkEvent) -> Void
+    private let dialledAt = BootClock.nanoseconds
     private var phase = Phase.connecting
     private var queue: [SQLScript] = []
     /// The server that was identified.
@@ -110,7 +111,8 @@ final class SQLLink {
             end("a proxy has led the connection to another server", kind: .unreachable)
         case (.committed(let results, let server), .handshake):
             self.server = server
-            handleHandshake(Handshake(facts: results.last?.row ?? []))
+            let lookupTime = Nanoseconds((connection.resolvedAt ?? dialledAt) - dialledAt)
+            handleHandshake(Handshake(facts: results.last?.row ?? [], lookupTime: lookupTime))
         case (.rolledBack(let failure), .handshake):
             end(failure.reason, kind: failure.outage)
         case (.committed(let results, _), .busy(var batch)):

@@ -76,7 +76,10 @@ public final class InMemoryNodes: Sendable {
         let time = clock.map { TimeSource.manual($0.time) } ?? .machine
         self.time = time
         self.keepsKeys = keepsKeys
-        state = Locked(State(nodes: (0..<count).map { _ in Node() }))
+        var node = Node()
+        // As after `redlock init`, so that a test need not wait for new nodes.
+        node.stored.record = NodeRecord(incarnation: "\(node.run)", id: 1, cause: .declaredEmpty).description
+        state = Locked(State(nodes: Array(repeating: node, count: count)))
     }
 }
 
@@ -405,11 +408,8 @@ extension InMemoryNodes.Node {
     func handshake(at now: InMemoryNodes.Moment, index: Int, keepsKeys: Bool) -> Handshake {
         let name = "memory-\(index + 1)"
         let clock = Nanoseconds(now.wall + clockLead)
-        var facts = NodeFacts(
-            name: name, incarnation: keepsKeys ? name : "\(name).\(run)", clock: clock, record: stored.record)
-        // A node that has never been restarted has lost nothing, so a test need not wait for it.
-        facts.isDurable = keepsKeys || run == 1
-        return .server(facts)
+        return .server(
+            NodeFacts(name: name, incarnation: "\(keepsKeys ? 1 : run)", clock: clock, record: stored.record))
     }
 
     /// Executes a command, and returns its answer.

@@ -66,6 +66,20 @@ struct ProtectionTests {
         #expect(lease.loss != nil && !lease.isAtRisk)
     }
 
+    @Test("a node that expires keys early is reported, and the holder keeps its key", arguments: [false, true])
+    func earlyExpiry(byClock: Bool) async throws {
+        let events = redlock.events()
+        let lease = try await redlock.acquire("r")
+        await nodes.wait { !$0.keys(of: "r").contains(nil) }
+        if byClock { nodes[0].setClock(ahead: .milliseconds(500)) } else { nodes[0].takeAway("r") }
+        await clock.advance(by: .seconds(9))
+        let event = await events.first { $0.kind == .nodeExpiresEarly }
+        #expect(event?.node == nodes[0].name)
+        #expect(event?.reason.hasPrefix(byClock ? "its clock gained" : "it lost a lock") == true)
+        #expect(!nodes.keys(of: "r").contains(nil))
+        #expect(await lease.release())
+    }
+
     @Test("a leader does not take the loss of another lock for the end of its term")
     func innerLoss() async throws {
         let inner = RedlockError(.lost, "lost", resource: "inner")

@@ -124,13 +124,16 @@ struct DiagnosisTests {
         #expect(!diagnosis.votes("node0") && !diagnosis.votes("node1") && diagnosis.votes("node2"))
     }
 
-    @Test("A node that has lost its data votes only while all others do", arguments: [false, true])
+    @Test(
+        "A node that has lost its data keeps its vote, with a warning about jobs while another node is away",
+        arguments: [false, true])
     func recovering(isOneAway: Bool) {
         let diagnosis = Self.diagnose(3) { index, answers in
             if index == 0, isOneAway { answers.replication["role"] = "slave" }
             if index == 1 { answers.record = "ID 1 first-use 1699999990000" }
         }
-        #expect(diagnosis.verdict == (isOneAway ? .noQuorum : .fine))
+        #expect(diagnosis.verdict != .noQuorum && diagnosis.votes("node1"))
+        #expect(diagnosis.findings.contains { $0.code == .recovering } == isOneAway)
     }
 
     @Test("A host whose failure takes the quorum away gets a note")

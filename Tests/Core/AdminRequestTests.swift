@@ -74,7 +74,7 @@ import Testing
     @Test("a node that is quarantined from voting says what it has")
     func inQuarantine() throws {
         try play(nodes: 1, connected: false, { $0.quarantines = true }) { script in
-            script.connected(0, .server(NodeFacts("a", mayHaveLostData: true)))
+            script.connected(0, .server(NodeFacts(name: "a", incarnation: "a")))
             #expect(script.inQuarantine == [0])
             let adminRequest = script.adminRequest(.read([key]))
             script.serve(0)

@@ -205,7 +205,7 @@ import Testing
             #expect(script.sent(1).isEmpty)
             script.advance(by: Self.recovery)
             script.acquire("later")
-            #expect(script.sent(1).count == 1)
+            #expect(script.sent(1).count { $0.isAcquire } == 1)
         }
     }
 
@@ -252,9 +252,9 @@ import Testing
             script.advance(by: .seconds(10))
             Self.reconnect(script, 1, Self.server("c"))
             script.advance(by: Self.recovery - .seconds(1))
-            #expect(!script.engine.nodes.isUsable(2, at: script.now))
+            #expect(!script.engine.nodes.isResponsive(2))
             script.advance(by: .seconds(2))
-            #expect(script.engine.nodes.isUsable(2, at: script.now))
+            #expect(script.engine.nodes.isResponsive(2))
         }
     }
 

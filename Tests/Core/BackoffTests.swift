@@ -21,7 +21,7 @@ import Testing
         var context = Context(now: Instant(nanoseconds: 0), policy: Policy(parameters), generator: SplitMix64(seed: 1))
         var dialer = Dialer()
         for _ in 0..<12 {
-            _ = dialer.beginDial(ConnectionID(number: 1), at: context)
+            _ = dialer.beginDial(ConnectionID(number: 1), timeout: .seconds(1), at: context)
             _ = dialer.backOff(reason: "connection refused", kind: .unreachable, at: &context)
         }
         #expect(dialer.deadline - context.now == .milliseconds(400))

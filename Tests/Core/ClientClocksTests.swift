@@ -99,10 +99,7 @@ struct ClientClocksTests {
             script.advance(by: .milliseconds(100))
             let caller = script.extend(lock)
             Self.gain(script, .seconds(20))
-            for node in 0..<3 {
-                script.reply(node, script.execute(Command(asking: .clock), on: node))
-                script.reply(node, .granted)
-            }
+            script.reply(0..<3, .granted)
             #expect(!script.news().contains { if case .extended = $0 { true } else { false } })
             for node in 0..<3 { script.serve(node) }
             #expect(script.news().contains { if case .extended(lock, _, [caller]) = $0 { true } else { false } })

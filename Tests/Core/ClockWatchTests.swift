@@ -95,211 +95,7 @@ struct ClockWatchTests {
         }
     }
 
-    // MARK: Consequences of a jump
-
-    @Test("A clock jump that breaks the quorum ends the lease")
-    func quorumLost() {
-        Self.play { script in
-            Self.settle(script)
-            let lock = script.acquire()
-            script.reply([0, 1], .granted)
-            script.reply(2, .refused())
-            _ = script.news()
-            script.setClock(0, by: .seconds(5))
-            script.advance(by: .seconds(1))
-            Self.settle(script)
-            guard case .lost(_, let loss)? = script.news().first else { return script.complain("not lost") }
-            #expect(loss.reason == .clockJumped)
-            guard case .failed(.quarantined(let quarantine, _)) = loss.votes[0] else { return script.complain("why?") }
-            #expect(quarantine.until == script.now + .seconds(60))
-            #expect(loss.votes[1...] == [.granted, .heldByAnother])
-            script.release(lock)
-            Self.settle(script)
-        }
-    }
-
-    /// A holder of another resource reads the clocks while an attempt waits for a third vote.
-    @Test("A vote is taken back when the node's clock turns out to have jumped", arguments: [false, true])
-    func withdrawnVote(isExtension: Bool) {
-        RedlockCoreTests.play(
-            nodes: 5,
-            {
-                $0.watchesClocks = true; $0.nodeTimeout = .seconds(3)
-            }
-        ) { script in
-            for node in 0..<5 { script.serve(node) }
-            let other = script.acquire("other", ttl: .seconds(50))
-            for node in 0..<5 { script.serve(node) }
-            let lock = script.acquire(ttl: .seconds(10))
-            if isExtension {
-                for node in 0..<5 { script.serve(node) }
-                script.extend(lock)
-            }
-            for node in 0..<2 { script.serve(node) }
-            _ = script.news()
-            script.setClock(0, by: .seconds(30))
-            script.advance(by: .milliseconds(1_100))
-            for node in 0..<2 { script.serve(node) }
-            #expect(script.engine.quarantine(of: 0, at: script.now) != nil)
-            script.serve(2)
-            #expect(script.news() == [], "three granted, and one of them does not count any more")
-            for node in 3..<5 { script.serve(node) }
-            #expect(script.news().count == 1)
-            script.release(lock)
-            script.release(other)
-        }
-    }
-
-    @Test("A grant with a higher number is taken back too, so no number is raised")
-    func withdrawnNumber() {
-        RedlockCoreTests.play(nodes: 5, { ($0.watchesClocks, $0.nodeTimeout) = (true, .seconds(3)) }) { script in
-            Self.settle(script)
-            _ = Self.hold(script, ttl: .seconds(50))
-            script.setCounter(9_000, on: 0, key: "fenced")
-            script.acquire("fenced", wallClock: 1_000)
-            for node in 0..<2 { script.serve(node) }
-            script.setClock(0, by: .seconds(30))
-            script.advance(by: .milliseconds(1_100))
-            for node in 0..<3 { script.serve(node) }
-            #expect(script.number(on: 1, key: "fenced") == 1_000)
-        }
-    }
-
-    @Test("A clock jump that leaves a quorum does not end the lease")
-    func quorumLeft() {
-        Self.play { script in
-            Self.settle(script)
-            let lock = Self.hold(script)
-            script.setClock(0, by: .seconds(5))
-            script.advance(by: .seconds(1))
-            Self.settle(script)
-            #expect(script.news() == [])
-            script.setClock(1, by: .seconds(5))
-            script.advance(by: .seconds(1))
-            Self.settle(script)
-            #expect(script.news().count == 1)
-            script.release(lock)
-            Self.settle(script)
-        }
-    }
-
-    @Test("Only the nodes of the last extension count for the quorum")
-    func extendedNodes() {
-        Self.play { script in
-            Self.settle(script)
-            let lock = Self.hold(script)
-            script.extend(lock)
-            script.reply([0, 1], .granted)
-            _ = script.news()
-            // A late vote adds one more node.
-            script.reply(2, .granted)
-            script.setClock(0, by: .seconds(5))
-            script.advance(by: .seconds(1))
-            Self.settle(script)
-            #expect(script.news() == [])
-            script.release(lock)
-            Self.settle(script)
-        }
-    }
-
-    @Test("A node whose clock jumped since the last lock is quarantined from voting")
-    func unseenJump() {
-        Self.play { script in
-            Self.settle(script)
-            script.advance(by: .seconds(30))
-            script.setClock(0, by: .seconds(5))
-            script.setClock(1, by: .seconds(5))
-            script.acquire()
-            Self.settle(script)
-            guard case .refused(_, let refusal)? = script.news().first else { return script.complain("granted") }
-            #expect(refusal.reason == .unavailable)
-            Self.settle(script)
-            #expect(script.keys(0).isEmpty && script.keys(1).isEmpty, "what was set all the same is released")
-        }
-    }
-
-    @Test("A small clock jump quarantines the node for a short time")
-    func smallJump() throws {
-        try Self.play { script in
-            Self.settle(script)
-            let long = Self.hold(script, ttl: .seconds(20))
-            script.setClock(0, by: .milliseconds(52))
-            script.advance(by: .seconds(1))
-            Self.settle(script)
-            // 52 ms, minus the 10 ms that a clock may gain in one second, minus the grain of 2 ms, at 1 %: 4 s. Add the
-            // drift of the recovery time, 602 ms.
-            let quarantine = try #require(script.engine.quarantine(of: 0, at: script.now))
-            #expect(quarantine.until - script.now > .milliseconds(4_500))
-            #expect(quarantine.until - script.now < .milliseconds(4_602))
-            script.setClock(1, by: .milliseconds(52))
-            script.advance(by: .seconds(1))
-            Self.settle(script)
-            #expect(script.news() == [], "a key of 20 s allows for 202 ms")
-            script.release(long)
-            Self.settle(script)
-        }
-    }
-
-    @Test("An extension by a shorter TTL does not change the nodes that a lease depends on")
-    func shorterExtension() {
-        Self.play { script in
-            Self.settle(script)
-            let lock = Self.hold(script, ttl: .seconds(10))
-            script.extend(lock, ttl: .seconds(60))
-            script.serve(0)
-            script.serve(1)
-            script.disconnect(2)
-            script.advance(by: .milliseconds(100))
-            script.connected(2)
-            script.extend(lock, ttl: .seconds(10))
-            script.disconnect(0)
-            script.serve(1)
-            script.serve(2)
-            _ = script.news()
-            script.advance(by: .seconds(1))
-            script.connected(0)
-            script.setClock(0, by: .seconds(70))
-            Self.settle(script)
-            // The key of node 2 expires after the 10 s. After that, the lease depends on nodes 0 and 1.
-            script.advance(by: .seconds(1))
-            Self.settle(script)
-            guard case .lost(lock, let loss)? = script.news().last else { return script.complain("not lost") }
-            #expect(loss.reason == .clockJumped)
-            script.release(lock)
-            Self.settle(script)
-        }
-    }
-
-    @Test("A clock that is set back has no consequences")
-    func clockSetBack() {
-        Self.play { script in
-            Self.settle(script)
-            let lock = Self.hold(script)
-            for node in 0..<3 { script.setClock(node, by: .seconds(-5)) }
-            script.advance(by: .seconds(1))
-            Self.settle(script)
-            #expect(script.news() == [])
-            #expect(script.engine.quarantine(of: 0, at: script.now) == nil)
-            script.release(lock)
-            Self.settle(script)
-        }
-    }
-
-    @Test("A clock that was set back and is then put right has jumped: keys from the time between end early")
-    func clockPutRight() {
-        Self.play { script in
-            Self.settle(script)
-            let lock = Self.hold(script)
-            for step: Int64 in [-5, 5] {
-                script.setClock(0, by: .seconds(step))
-                script.advance(by: .seconds(1))
-                Self.settle(script)
-            }
-            #expect(script.engine.quarantine(of: 0, at: script.now) != nil)
-            script.release(lock)
-            Self.settle(script)
-        }
-    }
+    // MARK: Clocks that cannot be read
 
     @Test("A clock that may not be read is reported once")
     func deniedReading() {
@@ -355,7 +151,7 @@ struct ClockWatchTests {
             let read = sent + Int64(random.next() % UInt64(slowest))
             let received = read + Int64(random.next() % UInt64(slowest))
             let wall = 1_700_000_000_000_000_000 + read + read / 1_000_000 * gainPerMillion
-            let jump = guardian.detectJump(
+            let jump = guardian.detectGain(
                 wall: Nanoseconds(wall / 1_000 * 1_000), sentAt: Instant(nanoseconds: sent),
                 at: Context(now: Instant(nanoseconds: received), policy: policy))
             if jump != nil { return second }
@@ -379,84 +175,14 @@ struct ClockWatchTests {
         #expect((2...8).contains(noticed))
     }
 
-    /// A clock that runs at the highest allowed rate never makes up for its jump.
-    @Test("A single jump ends the quarantine of a node at a fixed time", arguments: [0, 5_000, 10_000] as [Int64])
-    func singleJump(gainPerMillion: Int64) {
-        var guardian = ClockWatch()
-        var until = Instant(nanoseconds: 0)
-        for second in Int64(0)...300 {
-            let now = Instant(nanoseconds: second * 1_000_000_000)
-            let jumped = Nanoseconds.seconds(1_700_000_000 + second + (second >= 10 ? 3_600 : 0))
-            let wall = jumped + .microseconds(second * gainPerMillion)
-            if let jump = guardian.detectJump(wall: wall, sentAt: now, at: Context(now: now, policy: Self.policy)) {
-                until = max(until, now + jump.lasting)
-            }
+    @Test("Each gain is found once, small gains add up, and a clock that is put right after a step back gains")
+    func gains() {
+        var watch = ClockWatch()
+        let now = Instant(nanoseconds: 0)
+        let gains = [0, 100, 100, 102, 103, 50, 103].map { (wall: Int64) in
+            watch.detectGain(wall: .milliseconds(wall), sentAt: now, at: Context(now: now, policy: Self.policy))
         }
-        #expect(until == Instant(nanoseconds: 46_000_000_000))
-    }
-
-    @Test("Small clock jumps add up")
-    func accumulatedJumps() throws {
-        var guardian = ClockWatch()
-        func sample(_ second: Int64, _ gain: Nanoseconds) -> ClockWatch.Jump? {
-            let now = Instant(nanoseconds: second * 1_000_000_000)
-            return guardian.detectJump(
-                wall: .seconds(1_700_000_000 + second) + gain, sentAt: now, at: Context(now: now, policy: Self.policy))
-        }
-        #expect(sample(0, .zero) == nil)
-        let first = try #require(sample(1, .milliseconds(62)))
-        #expect((5_160...5_362).contains(first.lasting.count / 1_000_000))
-        let second = try #require(sample(2, .milliseconds(112)))
-        #expect((9_060...9_362).contains(second.lasting.count / 1_000_000))
-    }
-
-    @Test(
-        "The quarantine after a jump is never longer than the recovery time",
-        arguments: [0, 1, 10_000, 500_000] as [Int64])
-    func quarantineLength(partsPerMillion: Int64) {
-        for gain in [Nanoseconds.milliseconds(3), .seconds(1), .seconds(86_400), Nanoseconds(Int64.max / 4)] {
-            let length = Rules.clockQuarantine(
-                gainedAtLeast: gain, atMost: gain, partsPerMillion: partsPerMillion, recovery: .seconds(86_400))
-            #expect(length! > .zero && length! <= .seconds(86_400))
-        }
-        #expect(
-            Rules.clockQuarantine(
-                gainedAtLeast: .milliseconds(2), atMost: .seconds(1), partsPerMillion: partsPerMillion,
-                recovery: .seconds(60)) == nil)
-    }
-
-    @Test("A second jump during the quarantine prolongs it, and is not reported again")
-    func secondJump() throws {
-        try Self.play { script in
-            Self.settle(script)
-            _ = Self.hold(script)
-            let ends = try (1...2).map { _ in
-                script.setClock(0, by: .seconds(5))
-                script.advance(by: .seconds(1))
-                Self.settle(script)
-                return try #require(script.engine.quarantine(of: 0, at: script.now)).until
-            }
-            #expect(ends[1] > ends[0])
-            #expect(script.reports.count { if case .quarantined = $0 { true } else { false } } == 1)
-        }
-    }
-
-    @Test("A quarantine for several jumps keeps its start, and names the greatest gain")
-    func greatestGain() throws {
-        try Self.play { script in
-            Self.settle(script)
-            _ = Self.hold(script)
-            let start = script.now
-            for step: Int64 in [5, -2, 5] {
-                script.setClock(0, by: .seconds(step))
-                script.advance(by: .seconds(1))
-                Self.settle(script)
-            }
-            let quarantine = try #require(script.engine.quarantine(of: 0, at: script.now))
-            #expect(quarantine.since == start + .seconds(1))
-            // A clock may gain 10.102 ms in each of the three seconds.
-            #expect(quarantine.reason == .clockJumped(by: .seconds(8) - .microseconds(3 * 10_102)))
-        }
+        #expect(gains.map { $0?.millisecondsRoundedUp } == [nil, 100, nil, nil, 3, nil, 53])
     }
 
     @Test(
@@ -466,22 +192,7 @@ struct ClockWatchTests {
         #expect(Rules.clockGain(partsPerMillion: drift) == gain)
     }
 
-    @Test(
-        "A jump is forgotten after the recovery time, and the same sample can show the next", arguments: [false, true])
-    func oldJump(jumpsAgain: Bool) {
-        var watch = ClockWatch()
-        let policy = Policy(Parameters(nodes: 1))
-        func isJump(at seconds: Int64, ahead: Int64) -> Bool {
-            let now = Instant(nanoseconds: 0) + .seconds(seconds)
-            let wall = Nanoseconds.seconds(seconds + ahead)
-            return watch.detectJump(wall: wall, sentAt: now, at: Context(now: now, policy: policy)) != nil
-        }
-        #expect(!isJump(at: 0, ahead: 0))
-        #expect([1, 36].allSatisfy { isJump(at: $0, ahead: 3_600) })
-        #expect(isJump(at: 37, ahead: jumpsAgain ? 7_200 : 3_600) == jumpsAgain)
-    }
-
-    @Test("A slow answer is no sign of a jump, and a jump quarantines the node from when it is seen")
+    @Test("A slow answer is no sign of a gain, and does not hide a jump")
     func slowSamples() {
         Self.play(nodes: 1) { script in
             // The node reads its clock at once, and the answer is slow.
@@ -494,12 +205,11 @@ struct ClockWatchTests {
             _ = Self.hold(script)
             script.advance(by: .milliseconds(910))
             script.serve(0)
-            #expect(script.inQuarantine == [])
+            #expect(script.earlyExpiries == [])
             script.setClock(0, by: .seconds(3_600))
             script.advance(by: .seconds(1))
             answerSlowly()
-            let quarantine = script.engine.quarantine(of: 0, at: script.now)
-            #expect(quarantine?.since == script.now && quarantine?.until == script.now + .seconds(60))
+            #expect(script.earlyExpiries == [0])
         }
     }
 }

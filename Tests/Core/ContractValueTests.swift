@@ -46,16 +46,6 @@ import Testing
             Rules.highestPlausible(among: [Limits.highestFencingToken, Limits.highestFencingToken, 1], spare: 1) == 1)
     }
 
-    @Test("A small gain quarantines a node in proportion, and one of the whole drift for the recovery time")
-    func clockQuarantine() {
-        let lengths = [12, 602].map {
-            Rules.clockQuarantine(
-                gainedAtLeast: .milliseconds(3), atMost: .milliseconds($0), partsPerMillion: 10_000,
-                recovery: .seconds(60))
-        }
-        #expect(lengths == [.microseconds(989_902) + .milliseconds(602), .seconds(60)])
-    }
-
     @Test("A client's wall clock may gain exactly the drift", arguments: [12_000, 12_001] as [Int64])
     func clientGain(gain: Int64) {
         var clocks = ClientClocks()

@@ -116,7 +116,9 @@ import Testing
         play(
             nodes: 3,
             {
-                $0.watchesClocks = true; $0.nodeTimeout = .seconds(3)
+                $0.watchesClocks = true
+                $0.quarantines = true
+                $0.nodeTimeout = .seconds(3)
             }
         ) { script in
             for node in 0..<3 { script.serve(node) }
@@ -132,12 +134,8 @@ import Testing
             script.serve(2)
             #expect(script.engine.quarantine(of: 2, at: script.now) != nil)
             for node in 0..<2 { script.serve(node) }
-            #expect(token(script.news()) == 7_001)
-            script.setClock(1, by: .seconds(30))
-            script.advance(by: .milliseconds(1_100))
-            for node in 0..<3 { script.serve(node) }
-            let isLost = script.news().contains { if case .lost(lock, _) = $0 { true } else { false } }
-            #expect(isLost, "only node 0 keeps others out")
+            #expect(script.wasGranted(lock) && script.machine(of: lock).attempt.fencing?.token == 7_001)
+            #expect(script.session(of: lock).keys.key(on: 2) == nil)
             script.release(lock)
             script.release(other)
         }

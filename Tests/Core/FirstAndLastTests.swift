@@ -25,17 +25,15 @@ struct FirstAndLastTests {
         }
     }
 
-    @Test("The first attempt ends with the connect timeout, and later dials get the node timeout")
+    @Test("The first attempt ends with the connect timeout, and no attempt waits for a later dial")
     func laterConnections() {
         play(nodes: 1, connected: false) { script in
-            for time in [Nanoseconds.seconds(1), .milliseconds(100)] {
-                script.acquire()
-                script.advance(by: time - Nanoseconds(1))
-                #expect(script.news().isEmpty)
-                script.advance(by: Nanoseconds(1))
-                #expect(script.news().count == 1)
-                script.advance(by: .milliseconds(10))
-            }
+            script.acquire()
+            script.advance(by: .seconds(1) - Nanoseconds(1))
+            #expect(script.news().isEmpty)
+            script.advance(by: Nanoseconds(1))
+            #expect(script.news().count == 1 && script.dials(0) == 2)
+            #expect(script.refusal(of: script.acquire())?.reason == .unavailable)
         }
     }
 

@@ -12,7 +12,7 @@ import Testing
 
     private func session(ready: Bool) -> NodeSession {
         var session = NodeSession()
-        _ = session.dialer.beginDial(connection, at: context)
+        _ = session.dialer.beginDial(connection, timeout: .seconds(1), at: context)
         if ready {
             _ = session.connected(connection, at: context)
         }
@@ -165,9 +165,9 @@ import Testing
         var session = NodeSession()
         for number in 1...100 {
             let connection = ConnectionID(number: UInt64(number))
-            listener.connect(connection, at: context)
+            listener.connect(connection, until: context.now + .seconds(1))
             listener.backOff(at: &context)
-            _ = session.dialer.beginDial(connection, at: context)
+            _ = session.dialer.beginDial(connection, timeout: .seconds(1), at: context)
             _ = session.endConnection(reason: "refused", kind: .unreachable, at: &context)
             #expect(listener.deadline - context.now <= Limits.lastReconnectDelay)
             #expect(

@@ -13,7 +13,7 @@ import Testing
     }
 
     private func connect(_ listener: inout Listener, at seconds: Int64) {
-        listener.connect(connection, at: context(seconds))
+        listener.connect(connection, until: context(seconds).now + .seconds(1))
         _ = listener.recordConnection(connection, at: context(seconds).now)
     }
 
@@ -21,7 +21,7 @@ import Testing
     @discardableResult
     private func fail(_ listener: inout Listener, at seconds: Int64) -> Nanoseconds {
         var now = context(seconds)
-        if listener.connection == nil { listener.connect(connection, at: now) }
+        if listener.connection == nil { listener.connect(connection, until: now.now + .seconds(1)) }
         listener.backOff(at: &now)
         return listener.deadline - now.now
     }

@@ -214,7 +214,7 @@ import Testing
             for _ in 0..<14 { inFlightLimit.recordAnswer(after: .zero, timeout: .seconds(1)) }
             var session = NodeSession(inFlightLimit: inFlightLimit)
             let connection = ConnectionID(number: 1)
-            _ = session.dialer.beginDial(connection, at: script.context)
+            _ = session.dialer.beginDial(connection, timeout: .seconds(1), at: script.context)
             _ = session.connected(connection, at: script.context)
             for _ in 0..<3 { _ = session.submit(.init(Command(asking: .clock), at: script.context)) }
             script.pause(for: script.engine.policy.parameters.nodeTimeout)

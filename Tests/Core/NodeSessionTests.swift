@@ -143,7 +143,7 @@ import Testing
             now: Instant(nanoseconds: 1_000_000_000), policy: Policy(Parameters(nodes: 1)),
             generator: SplitMix64(seed: 1))
         func pause(after length: Nanoseconds) -> Nanoseconds {
-            listener.connect(ConnectionID(number: 1), at: context)
+            listener.connect(ConnectionID(number: 1), until: context.now + .seconds(1))
             _ = listener.recordConnection(ConnectionID(number: 1), at: context.now)
             context.now = context.now + length
             listener.backOff(at: &context)
@@ -161,9 +161,9 @@ import Testing
             script.disconnect(0)
             script.advance(by: .milliseconds(10))
             script.handle(.connected(node: 0, old, .server(NodeFacts())))
-            let lock = script.acquire()
-            #expect(script.sent(0) == [], "it is not connected yet")
+            #expect(!script.engine.nodes.isResponsive(0))
             script.connected(0)
+            let lock = script.acquire()
             script.handle(.answers(node: 0, old, [.granted]))
             script.handle(.disconnected(node: 0, old, reason: "late"))
             script.handle(.connected(node: 0, old, .server(NodeFacts())))
@@ -284,7 +284,7 @@ import Testing
         session.trust.alias = Alias(first: 1, until: context.now)
         session.close()
         let isDue = session.handleTimer(at: context, isHolding: false) != nil
-        let isDialled = session.dialer.beginDial(ConnectionID(number: 1), at: context)
+        let isDialled = session.dialer.beginDial(ConnectionID(number: 1), timeout: .seconds(1), at: context)
         #expect(!isDue && !isDialled)
     }
 
@@ -431,18 +431,18 @@ import Testing
         }
     }
 
-    @Test("A command that waits too long for a connection times out")
-    func waitTimedOut() {
-        play(nodes: 1) { script in
-            script.disconnect(0)
+    @Test("A node fails its vote at once during a redial, so a split attempt releases its keys at once")
+    func redial() {
+        play { script in
+            script.disconnect(2)
             script.advance(by: Limits.firstReconnectDelay)
-            let lock = script.acquire()
-            script.advance(by: .milliseconds(100) - Nanoseconds(1))
-            #expect(script.news() == [])
-            script.advance(by: Nanoseconds(1))
-            #expect(script.news() == [.refused(lock, Refusal(reason: .unavailable, attempts: 1, votes: [.timedOut]))])
-            script.connected(0)
-            #expect(script.operations(0) == [.verb(.release())], "the SET was never sent; its release does no harm")
+            let lock = script.acquire(attempts: 1)
+            script.reply(0, .granted)
+            script.refuse(1)
+            #expect(script.refusal(of: lock)?.votes == [.granted, .heldByAnother, .failed(.unreachable("reset"))])
+            #expect(script.operations(0).last == .verb(.release()))
+            script.connected(2)
+            #expect(!script.sent(2).contains { $0.isAcquire })
         }
     }
 
@@ -501,37 +501,32 @@ import Testing
 
     @Test("A waiting extension is not sent if it has failed meanwhile")
     func failedExtension() {
-        play(nodes: 3) { script in
-            let lock = script.hold()
-            script.disconnect(2)
-            script.advance(by: .milliseconds(10))
+        play(nodes: 3, connected: false) { script in
+            for node in 0...1 { script.connected(node) }
+            let lock = script.acquire()
+            script.reply(0...1, .granted)
             script.extend(lock)
-            script.reply(0...1, .error("READONLY"))
+            script.reply(0...1, .error("ERR busy"))
+            script.extend(lock, ttl: .seconds(20))
             script.connected(2)
-            #expect(script.operations(2) == [.verb(.acquire(milliseconds: 10_000))])
-            script.disconnect(2)
-            script.advance(by: .milliseconds(20))
-            script.extend(lock)
-            script.connected(2)
-            #expect(script.operations(2).last == .verb(.extend(milliseconds: 10_000)), "this one is undecided")
+            #expect(script.sent(2).filter(\.isExtension).map(\.verb) == [.extend(milliseconds: 20_000)])
         }
     }
 
     @Test("A waiting extension that succeeded meanwhile is sent, unless a later one replaces it")
     func wonExtension() {
-        play(nodes: 3) {
+        play(nodes: 3, connected: false) {
             $0.nodeTimeout = .seconds(1)
         } script: { script in
-            let lock = script.hold()
-            script.disconnect(2)
-            script.advance(by: .milliseconds(10))
+            for node in 0...1 { script.connected(node) }
+            let lock = script.acquire()
+            script.reply(0...1, .granted)
             for ttl in [10, 20] {
                 script.extend(lock, ttl: .seconds(Int64(ttl)))
                 script.reply(0...1, .granted)
             }
             script.connected(2)
-            #expect(
-                script.operations(2) == [.verb(.acquire(milliseconds: 10_000)), .verb(.extend(milliseconds: 20_000))])
+            #expect(script.sent(2).filter(\.isExtension).map(\.verb) == [.extend(milliseconds: 20_000)])
         }
     }
 
@@ -606,6 +601,45 @@ import Testing
         }
     }
 
+    @Test("A stalled connection is replaced as soon as a new one answers")
+    func replaced() {
+        play(nodes: 1, { $0.reconnectWait = .seconds(1) }) { script in
+            script.advance(by: .seconds(60))
+            let lock = script.acquire()
+            script.advance(by: .milliseconds(110))
+            script.answerConfirmation(0)
+            #expect(!script.isUp(0))
+            script.run(for: .milliseconds(500))
+            #expect(script.wasGranted(lock) && script.dials(0) == 2)
+        }
+    }
+
+    @Test("A stalled connection is kept if it has answered anything during the new dial", arguments: [1, 2])
+    func answeredMeanwhile(answers: Int) {
+        play(nodes: 1) { script in
+            script.advance(by: .seconds(60))
+            for name in ["first", "second"] { script.acquire(name) }
+            script.advance(by: .milliseconds(110))
+            for _ in 1...answers { script.reply(0, .granted) }
+            script.answerConfirmation(0)
+            #expect(script.isUp(0))
+        }
+    }
+
+    @Test("A stalled connection is kept if the new dial fails, and the next dial follows after a pause")
+    func noReplacement() {
+        play(nodes: 1) { script in
+            script.advance(by: .seconds(60))
+            script.acquire()
+            script.advance(by: .milliseconds(100))
+            script.refuseConfirmation(0)
+            script.advance(by: .milliseconds(499))
+            #expect(script.isUp(0) && !script.isConfirming(0))
+            script.advance(by: .milliseconds(1))
+            #expect(script.isConfirming(0))
+        }
+    }
+
     @Test("A time-out does not close the connection")
     func timeOut() {
         play(nodes: 1) { script in
@@ -672,8 +706,8 @@ import Testing
             script.disconnect(0)
             script.release(lock)
             script.advance(by: .milliseconds(10))
-            script.acquire("another")
             script.connected(0)
+            script.acquire("another")
             #expect(
                 script.unanswered(0).map(\.operation) == [.verb(.release()), .verb(.acquire(milliseconds: 10_000))])
             #expect(script.unanswered(0).first?.ownerID == ownerID)

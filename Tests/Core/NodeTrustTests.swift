@@ -46,11 +46,6 @@ final class NodeTrustTests {
         return trust.vote(for: answer, to: content, sentAt: now, at: Context(now: now, policy: policy))
     }
 
-    private func distrust(seconds: Int64) {
-        _ = trust.distrust(
-            Quarantine(.clockJumped(by: .seconds(1)), since: now, until: now + .seconds(seconds)), at: now)
-    }
-
     @Test("A server that stays the same has lost nothing, also if it stops showing its record")
     func unchanged() {
         show("a", record: record(of: "a"), isHandshake: true)
@@ -81,9 +76,9 @@ final class NodeTrustTests {
         #expect(jobsWait == .seconds(isOwn ? 1 : 2))
     }
 
-    @Test("A node that is known to be new needs no recovery", arguments: [false, true])
-    func declaredEmpty(isDurable: Bool) {
-        show("a", record: isDurable ? nil : record(of: "a", .declaredEmpty, age: 0)) { $0.isDurable = isDurable }
+    @Test("A node that is known to be new needs no recovery")
+    func declaredEmpty() {
+        show("a", record: record(of: "a", .declaredEmpty, age: 0))
         #expect(trust.memory.recoveryEnd(policy) < now)
     }
 
@@ -113,26 +108,18 @@ final class NodeTrustTests {
         #expect(grantsCountFrom <= now && (vote() == .granted) == isDenied)
     }
 
-    @Test("A distrusted node counts for nothing until the distrust ends")
-    func distrusted() {
-        distrust(seconds: 5)
-        #expect(vote(to: .extend(milliseconds: 1)).isQuarantined && !trust.countsRenewals)
-        #expect(vote(to: .release()) == .granted)
-        advance(seconds: 5)
-        #expect(vote() == .granted)
-    }
-
-    @Test("A short distrust does not shorten a quarantine")
-    func shortDistrust() {
+    @Test("A clock jump does not shorten a quarantine")
+    func jumpInQuarantine() {
+        parameters.watchesClocks = true
         show("a", record: "restored")
-        distrust(seconds: 1)
-        #expect(jobsWait == .seconds(36))
+        for wall: Int64 in [0, 9] { inBatch { _ = trust.compareClock(.clock(.seconds(wall)), sentAt: now, into: &$0) } }
+        #expect(grantsCountFrom == now + .seconds(36))
     }
 
     @Test("A second address of a server counts for nothing")
     func alias() {
         trust.alias = Alias(first: 0, until: .distantFuture)
-        #expect(grantsCountFrom == .distantFuture && !trust.countsRenewals)
+        #expect(grantsCountFrom == .distantFuture)
         #expect(vote(for: .missing, to: .release()) == .failed(.sameServer(as: 0)))
     }
 
@@ -144,7 +131,7 @@ final class NodeTrustTests {
         show("a", record: record(of: "a"))
         trust.clock.recordSampleSent(at: now)
         show(server, record: nil)
-        #expect((trust.clock.lastSample == nil) == (server == "b" && quarantines))
+        #expect((trust.clock.due == .distantPast) == (server == "b" && quarantines))
     }
 
     @Test("Hidden facts are reported only if the quarantine needs them", arguments: [false, true])
@@ -166,7 +153,7 @@ final class NodeTrustTests {
         advance(seconds: 5)
         trust.confirmation.observe(followingReplicas: replicas, askedAt: now)
         #expect(isCovered(after: 2_500) && !isCovered(after: 2_501))
-        #expect(trust.confirmation.due(policy) == now + .seconds(11))
+        #expect(trust.confirmation.due(isStalled: false, policy: policy) == now + .seconds(11))
         #expect(trust.hasReplicas == (replicas > 0))
     }
 

@@ -115,9 +115,7 @@ import Testing
             while loss(script) == nil { script.advance(to: script.nextDeadline) }
             #expect(loss(script)?.reason == .notExtended)
             #expect(loss(script)?.pause == nil)
-            #expect(
-                loss(script)?.votes == .counts((.failed(.stalled), 3)) || loss(script)?.votes == .counts((.timedOut, 3))
-            )
+            #expect(loss(script)?.votes == .counts((.failed(.unreachable("connection timed out")), 3)))
         }
     }
 
@@ -302,5 +300,4 @@ import Testing
             #expect(failedExtension(script)?.pause == .seconds(6) - .seconds(10) / 3)
         }
     }
-
 }

@@ -25,7 +25,7 @@ import Testing
             $0.session.inFlight.restartTimeouts(since: .distantFuture, at: $0.batch.now, policy: $0.policy)
         }
         all["a node has one subscription connection"] = {
-            for _ in 1...2 { $0.listener.connect($0.connection, at: $0.batch.context) }
+            for _ in 1...2 { $0.listener.connect($0.connection, until: $0.batch.context.now + .seconds(1)) }
         }
         all["a subscription needs a connection"] = { $0.listener.recordSubscription(for: .none) }
         all["a refusal comes over a connection"] = { _ = $0.listener.takeRefused() }
@@ -36,12 +36,14 @@ import Testing
                 at: $0.batch.context)
         }
         all["a node is disconnected before it is closed"] = {
-            if $0.session.dialer.beginDial($0.connection, at: $0.batch.context) { $0.session.close() }
+            if $0.session.dialer.beginDial($0.connection, timeout: .seconds(1), at: $0.batch.context) {
+                $0.session.close()
+            }
         }
         all["a subscription ends on its own connection"] = {
             $0.nodes.unsubscribe(from: [], on: NodeSet(0), isLast: true, into: &$0.batch)
         }
-        all["a node is distrusted before its next vote is counted"] = {
+        all["a quarantine begins before its next vote is counted"] = {
             $0.nodes.stopListening(0, into: &$0.batch)
             _ = $0.nodes.match(.granted, of: 0, on: $0.connection, isWanted: { _ in true }, into: &$0.batch)
         }

@@ -84,25 +84,6 @@ struct QuarantineTests {
         }
     }
 
-    @Test("For 36 s, the grant of a node that has lost data counts only if all nodes grant")
-    func unanimous() {
-        Self.play(nodes: 3) { script in
-            script.run()
-            script.replace(0)
-            script.replace(1)
-            script.run(for: .seconds(3))
-            #expect(script.isGranted())
-            script[server: 2].isReplica = true
-            script.run(for: .seconds(20))
-            let lock = script.acquire()
-            script.run()
-            #expect(script.refusal(of: lock)?.votes.map(\.isQuarantined) == [true, true, false])
-            #expect(!script.engine.health(at: script.now).hasQuorum)
-            script.run(for: .seconds(13))
-            #expect(script.isGranted())
-        }
-    }
-
     @Test("No attempt outlasts the quarantine", arguments: [(2_967, true), (2_968, false)] as [(Int64, Bool)])
     func slowAttempt(milliseconds: Int64, isGranted: Bool) {
         Self.play { script in

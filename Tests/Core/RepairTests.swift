@@ -143,14 +143,14 @@ import Testing
 
     @Test("An extension that is sent late still shows which node needs a repair")
     func waitingExtension() {
-        play(nodes: 3) { script in
-            let lock = script.hold()
-            script.disconnect(2)
-            // The engine dials, and the extension waits for the connection.
-            while script.connection(2) == nil { script.advance(to: script.nextDeadline) }
+        play(nodes: 3, connected: false) { script in
+            for node in 0..<2 { script.connected(node) }
+            let lock = script.acquire()
+            script.reply(0..<2, .granted)
             script.extend(lock)
             script.reply(0..<2, .granted)
             script.connected(2)
+            script.reply(2, .granted)
             #expect(script.unanswered(2).map(\.operation) == [.verb(.extend(milliseconds: 10_000))])
             script.reply(2, .missing)
             script.advance(by: .seconds(1))
@@ -279,29 +279,6 @@ import Testing
             script.reply(2, .refused())
             script.advance(by: .milliseconds(500))
             #expect(repairs(script, 2).count == 1)
-        }
-    }
-
-    /// A lease on nodes 0 and 1, which node 2 has refused.
-    private func bareKeys(_ script: Script) -> ConfirmedKeys {
-        let lock = script.acquire()
-        script.reply(0..<2, .granted)
-        script.reply(2, .refused())
-        return script.session(of: lock).keys
-    }
-
-    @Test("A quarantined node stays confirmed only if its key outlasts the quarantine")
-    func distrustedNode() {
-        play { script in
-            let keys = bareKeys(script)
-            func isTakenBack(from node: Int, for time: Nanoseconds) -> Bool {
-                var keys = keys
-                return keys.remove(node, ifExpiringBy: script.now + time)
-            }
-            #expect(isTakenBack(from: 0, for: keys.latest.ttl))
-            #expect(
-                !isTakenBack(from: 0, for: keys.latest.ttl - Nanoseconds(1))
-                    && !isTakenBack(from: 2, for: keys.latest.ttl))
         }
     }
 

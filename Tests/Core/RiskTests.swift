@@ -94,7 +94,7 @@ import Testing
             case .down: script.disconnect(2, "refused")
             case .hanging: script.connected(2)
             case .quarantined:
-                let facts = NodeFacts("new", mayHaveLostData: true)
+                let facts = NodeFacts(name: "new", incarnation: "new")
                 script.connected(2, .server(facts))
             case .overloaded:
                 script.connected(2)

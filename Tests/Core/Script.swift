@@ -816,10 +816,9 @@ extension Grant {
 }
 
 extension NodeFacts {
-    /// A server that does not show its record.
-    init(_ name: String, mayHaveLostData: Bool = false, isReplica: Bool = false) {
-        self.init(name: name, incarnation: name, isReplica: isReplica)
-        isDurable = !mayHaveLostData
+    /// A server that was declared empty.
+    init(_ name: String, isReplica: Bool = false) {
+        self.init(name: name, incarnation: name, isReplica: isReplica, clock: .zero, record: "\(name) 1 empty 0")
     }
 }
 

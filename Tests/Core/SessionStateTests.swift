@@ -22,7 +22,7 @@ import Testing
 
     private func connected() -> NodeSession {
         var session = NodeSession(inFlightLimit: InFlightLimit(1...4))
-        _ = session.dialer.beginDial(Self.connection, at: at(0))
+        _ = session.dialer.beginDial(Self.connection, timeout: .seconds(1), at: at(0))
         session.connected(Self.connection, server(), at: at(0))
         return session
     }
@@ -34,16 +34,14 @@ import Testing
 
     // MARK: Slow answers
 
-    @Test("After a connection is made, each command keeps its own deadline, and a sample gets a whole node timeout")
-    mutating func ownDeadlines() {
+    @Test("After the first dial, the sample and each queued command get a whole node timeout")
+    mutating func deadlinesAfterDial() {
         parameters.watchesClocks = true
-        var session = connected()
-        #expect(session.takeAnswered(at: at(1)).deadline == instant(100))
-        disconnect(&session)
-        _ = session.dialer.beginDial(Self.connection, at: at(20))
+        var session = NodeSession()
+        _ = session.dialer.beginDial(Self.connection, timeout: .seconds(1), at: at(20))
         for time: Int64 in [20, 30] { _ = session.submit(entry(at: time)) }
         session.connected(Self.connection, server(), at: at(50))
-        #expect((0..<3).map { _ in session.takeAnswered(at: at(60)).deadline } == [120, 120, 130].map(instant))
+        #expect((0..<3).map { _ in session.takeAnswered(at: at(60)).deadline } == [150, 150, 150].map(instant))
     }
 
     @Test(
@@ -71,57 +69,7 @@ import Testing
         #expect(session.trust.clock.answeredAt == instant(80) && session.trust.clock.offset == .seconds(1))
     }
 
-    @Test(
-        "A small jump that later samples still show quarantines the node anew, because younger keys may end early too")
-    func jumpShownAgain() {
-        var watch = ClockWatch()
-        // The clock gains as much as it may.
-        func lasting(at time: Int64, ahead: Int64) -> Nanoseconds? {
-            watch.detectJump(wall: .milliseconds(time * 100 / 99 + ahead), sentAt: instant(time), at: at(time))?.lasting
-        }
-        let lengths = [lasting(at: 0, ahead: 0), lasting(at: 990, ahead: 100), lasting(at: 4_950, ahead: 100)]
-        #expect(lengths.map { $0.map { $0.count / 1_000_000_000 } } == [nil, 10, 10])
-    }
-
-    @Test("A jump is news again if the quarantine for the last one ended while the sample was under way")
-    mutating func jumpAfterQuarantine() {
-        parameters.watchesClocks = true
-        var session = NodeSession()
-        var batch = Batch(context: at(0))
-        _ = session.trust.compareClock(.clock(microseconds: 0), sentAt: instant(0), into: &batch)
-        _ = session.trust.distrust(
-            Quarantine(.clockJumped(by: .seconds(9)), since: instant(0), until: instant(50)), at: instant(0))
-        batch = Batch(context: at(80))
-        let quarantine = session.trust.compareClock(.clock(microseconds: 5_000_000), sentAt: instant(10), into: &batch)
-        #expect(quarantine?.since == instant(80))
-    }
-
-    @Test("No jump quarantines a node for more than the recovery time")
-    func longestBar() {
-        let gain = Nanoseconds.milliseconds(3) - Nanoseconds(1)
-        let length = Rules.clockQuarantine(
-            gainedAtLeast: gain, atMost: gain, partsPerMillion: 10_000, recovery: .milliseconds(100))
-        #expect(length == .milliseconds(100))
-    }
-
     // MARK: The session
-
-    @Test("What goes out ahead of a queued command times out with it", arguments: [false, true])
-    mutating func queuedDeadline(watchesClocks: Bool) {
-        parameters.watchesClocks = watchesClocks
-        var session = connected()
-        disconnect(&session)
-        _ = session.submit(entry(.release()))
-        _ = session.dialer.beginDial(Self.connection, at: at(20))
-        _ = session.submit(entry(at: 20))
-        let early = session.handleTimer(at: at(30), isHolding: false)
-        session.connected(Self.connection, server(), at: at(50))
-        #expect(early == nil)
-        while !session.inFlight.all.isEmpty {
-            let entry = session.takeAnswered(at: at(60))
-            #expect(entry.deadline == instant(120) && entry.sentAt == instant(50))
-        }
-    }
 
     @Test("A new connection begins with the least in-flight limit")
     func inFlightLimitOfNewConnection() {
@@ -162,52 +110,24 @@ import Testing
 
     // MARK: The clock
 
-    /// For how long the last of these samples quarantines a node. Each is its clock's lead in milliseconds, a second after the one before.
-    private mutating func lasting(after leads: [Int64]) -> Nanoseconds? {
-        parameters.driftPartsPerMillion = 0
-        var (watch, jump) = (ClockWatch(), ClockWatch.Jump?.none)
-        for (index, lead) in leads.enumerated() {
-            let time = Int64(index) * 1_000
-            jump = watch.detectJump(wall: .milliseconds(time + lead), sentAt: instant(time), at: at(time))
-        }
-        return jump?.lasting
-    }
-
-    @Test("A jump counts anew if the clock was right in between, or has gained more than 2 ms since")
-    mutating func secondJump() {
-        let lengths = [[0, 100, 0, 100], [0, 100, 103], [0, 100, 102]].map { lasting(after: $0) }
-        #expect(lengths == [.seconds(36), .seconds(36), .seconds(35)])
-    }
-
     @Test("A clock may gain its allowance also within a millisecond", arguments: [0, 1] as [Int64])
     func allowance(excess: Int64) {
         var watch = ClockWatch()
         let now = instant(0) + .microseconds(500)
-        _ = watch.detectJump(wall: .zero, sentAt: instant(0), at: at(0))
+        _ = watch.detectGain(wall: .zero, sentAt: instant(0), at: at(0))
         let wall = Nanoseconds(500_000 + 5_051 + 2_000_000 + excess)
-        let jump = watch.detectJump(wall: wall, sentAt: now, at: Context(now: now, policy: Policy(parameters)))
+        let jump = watch.detectGain(wall: wall, sentAt: now, at: Context(now: now, policy: Policy(parameters)))
         #expect((jump != nil) == (excess > 0))
     }
 
-    /// Compares these readings in seconds, all at one moment. Returns the last quarantine, and the number of reports.
-    private func compare(_ readings: [Int64], _ session: NodeSession = NodeSession()) -> (Quarantine?, reports: Int) {
-        var (session, last) = (session, Quarantine?.none)
-        var batch = Batch(context: at(0), reports: true)
-        for reading in readings {
-            last = session.trust.compareClock(.clock(.seconds(reading)), sentAt: instant(0), into: &batch)
-        }
-        return (last, batch.directives.count)
-    }
-
-    @Test("A jump bars only a watched clock, by its greatest gain, and is no news within a longer quarantine")
-    mutating func reportedJump() {
-        #expect(compare([0, 9]).0 == nil)
-        parameters.watchesClocks = true
-        #expect(compare([0, 9, 5]).0?.reason == .clockJumped(by: .seconds(9)))
-        var inQuarantine = NodeSession()
-        _ = inQuarantine.trust.distrust(
-            Quarantine(.keyGone(early: .zero), since: instant(0), until: instant(99_000)), at: instant(0))
-        #expect(compare([0, 9], inQuarantine).reports == 0)
+    @Test("Only a watched clock is found to gain", arguments: [false, true])
+    mutating func watched(isWatched: Bool) {
+        parameters.watchesClocks = isWatched
+        var trust = NodeTrust(node: 0)
+        var batch = Batch(context: at(0))
+        _ = trust.compareClock(.clock(.zero), sentAt: instant(0), into: &batch)
+        let gain = trust.compareClock(.clock(.seconds(9)), sentAt: instant(0), into: &batch)
+        #expect(gain == (isWatched ? .seconds(9) : nil))
     }
 
     @Test("A stalled node is not asked what it is", arguments: [false, true])

@@ -19,7 +19,7 @@ struct CopiedServerTests {
 
     @Test("A delayed replica gives no locks, and is quarantined after its promotion", arguments: SQLStore.allCases)
     func delayedReplica(on store: SQLStore) async throws {
-        let primary = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin"]))
+        let primary = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin"])).declaredEmpty()
         #expect(try await Redlock.firstAnswer(of: primary.url) == "granted")
         let replica = try await primary.standby()
         let delay = store(
@@ -38,6 +38,7 @@ struct CopiedServerTests {
     @Test("A former primary is quarantined after `pg_rewind`, which takes its last locks away")
     func rewound() async throws {
         let old = try await PostgreSQLServer.start(settings: ["-c", "wal_log_hints=on", "-c", "wal_keep_size=64MB"])
+            .declaredEmpty()
         #expect(try await Redlock.firstAnswer(of: old.url) == "granted")
         let new = try await onOwnThread { try old.startedStandby() }
         try new.promote()
@@ -53,7 +54,7 @@ struct CopiedServerTests {
     #if MySQL
     @Test("A clone of a MySQL server is quarantined", .enabled(if: MySQLServer.Product.mySQL.isInstalled))
     func clone() async throws {
-        let source = try await MySQLServer.start(.mySQL, settings: ["--plugin-load-add=mysql_clone.so"])
+        let source = try await MySQLServer.start(.mySQL, settings: ["--plugin-load-add=mysql_clone.so"]).declaredEmpty()
         let target = try await MySQLServer.start(.mySQL)
         #expect(try await Redlock.firstAnswer(of: source.url) == "granted")
         try source.administrate("CLONE LOCAL DATA DIRECTORY = '\(source.process.folder)/backup'")

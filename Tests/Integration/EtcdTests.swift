@@ -173,7 +173,7 @@ struct EtcdTests {
 
     @Test("If a proxy passes new connections to another cluster, no lock is granted there")
     func movedBehindProxy() async throws {
-        let (old, new) = (try await EtcdServer.start(), try await EtcdServer.start())
+        let (old, new) = (try await EtcdServer.start().declaredEmpty(), try await EtcdServer.start().declaredEmpty())
         let proxy = try LinkProxy(links: [LinkSettings(port: old.port)])
         try proxy.start()
         defer { proxy.stop() }
@@ -406,10 +406,8 @@ struct EtcdTests {
             if case .exited(let status) = outcome.status { return (text, Int(status)) }
             return (text, -1)
         }
-        #if PostgreSQL || MySQL
         let made = try await redlock("init", "--node", server.url)
-        #expect(made == ("\(server.name): etcd needs no table", 0))
-        #endif
+        #expect(made == ("\(server.name): declared empty; it grants at once", 0))
         let doctor = try await redlock("doctor", "--quarantine", "off", "--timeout", "20s", "--node", server.url)
         #expect(doctor.status == 0)
         #expect(doctor.text.contains("votes") && doctor.text.contains("etcd"), "\(doctor.text)")

@@ -93,6 +93,6 @@ struct FailoverServiceTests {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect("$R acquire --ttl 30m -n deploy", saying: "it is new", ".1800000.")
         try await RedisNode(server: cluster.nodes[0]).restart()
-        try await cluster.start("exec $R run -n other -- true").skip(to: "36 s of quarantine")
+        try await cluster.start("exec $R run -n other -- true").skip(to: "a flush; 3")
     }
 }

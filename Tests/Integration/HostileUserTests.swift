@@ -93,7 +93,7 @@ struct HostileUserTests {
 
     @Test("An administrator refuses its own table while another role may add a trigger, or has added one")
     func triggerPermission() async throws {
-        let server = try await Self.sharedServer()
+        let server = try await Self.sharedServer().declaredEmpty()
         let trigger = """
             SET ROLE poor; CREATE FUNCTION poor.code() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
             CREATE TRIGGER code BEFORE UPDATE ON public.redlock EXECUTE FUNCTION poor.code(); RESET ROLE
@@ -110,7 +110,7 @@ struct HostileUserTests {
 
     @Test("A role with a common privilege uses the table of the database's owner, unless that has code")
     func codeOfAnyKind() async throws {
-        let server = try await Self.sharedServer()
+        let server = try await Self.sharedServer().declaredEmpty()
         try server.administrate(
             """
             ALTER DATABASE locks OWNER TO poor; ALTER TABLE redlock OWNER TO poor; ALTER ROLE client CREATEDB; GRANT pg_monitor TO client;
@@ -146,7 +146,7 @@ struct HostileUserTests {
 
     @Test("A stranger's function is not called, although it fits better than the server's own")
     func function() async throws {
-        let server = try await Self.sharedServer()
+        let server = try await Self.sharedServer().declaredEmpty()
         try server.administrate(
             """
             ALTER DATABASE locks SET search_path = public, pg_catalog; SET ROLE poor;
@@ -170,7 +170,7 @@ struct HostileUserTests {
     #if MySQL
     @Test("Statements that MariaDB denies end no lock")
     func deniedStatements() async throws {
-        let server = try await MySQLServer.start(.mariaDB)
+        let server = try await MySQLServer.start(.mariaDB).declaredEmpty()
         for statement in ["STOP SLAVE", "RESET QUERY CACHE", "CHANGE MASTER TO MASTER_HEARTBEAT_PERIOD = 1"] {
             let client = ["mariadb", "--no-defaults", "-h127.0.0.1", "-P\(server.port)", "-upoor", "-psecret"]
             #expect(throws: (any Error).self) { try ServerProcess.run(client + ["-e", statement]) }

@@ -82,6 +82,30 @@ struct QuarantineTests {
         await redlock.shutdown()
     }
 
+    @Test("After a restart, `run -n` gives up beside a holder, and does not wait until the quarantine ends")
+    func heldAfterRestart() async throws {
+        let cluster = try await startDeclaredCluster(nodes: 1, persistence: .none)
+        let (redlock, _) = try Redlock.guarded(cluster.urls)
+        let lease = try await redlock.acquire("r", ttl: .seconds(600))
+        try await RedisNode(server: cluster.nodes[0]).restart()
+        try await eventually("the holder has reclaimed its key") { cluster.hasKey("r") }
+        try await cluster.expect("timeout 30 $R run -n -E 42 --quarantine 1h --node-timeout 10s r -- true", exits: 42)
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    /// Slow: it waits for a quarantine.
+    @Test("With one node down and the others recovering, a request gets a lock, and the command does not")
+    func commandNeedsAllNodes() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        RedisNode(server: cluster.nodes[2]).kill()
+        let (redlock, _) = try Redlock.observed(cluster.urls) { $0.quarantine = Redlock.Configuration().quarantine }
+        try await redlock.withLock("request", waitingUpTo: .seconds(10)) { _ in }
+        await redlock.shutdown()
+        try await cluster.start("exec $R run --node-timeout 10s r -- true").skip(
+            to: "a job needs the grants of all nodes")
+    }
+
     @Test("A write that a replica refuses ends the connection, if the node does not report its role")
     func readOnly() async throws {
         let cluster = try await startCluster(
@@ -125,10 +149,10 @@ struct QuarantineTests {
         #expect(cluster.values(of: "redlock:node")[0] == nil)
     }
 
-    @Test("The command says at once why it waits, and for how long; `--quarantine off` does not wait")
+    @Test("The command says why it waits, and for how long; `--quarantine off` does not wait")
     func notice() async throws {
         let cluster = try await startCluster(nodes: 1)
-        try await cluster.start("exec $R run --quarantine 1h r -- true").skip(to: "3600 s of quarantine")
+        try await cluster.start("exec $R run --quarantine 1h r -- true").skip(to: " s of quarantine left")
         try await cluster.expect("REDLOCK_QUARANTINE=off $R run -n --node-timeout 10s r -- true")
         try await cluster.expect("$R run --quarantine maybe r -- true", exits: 64, saying: "off, or a time")
     }
@@ -196,5 +220,4 @@ struct QuarantineTests {
         #expect(Double(calls("time")) <= 3 * (seconds + 2))
         await redlock.shutdown()
     }
-
 }

@@ -97,6 +97,22 @@ struct SQLCommandTests {
         #expect(held.text.contains("nightly"), "\(held.text)")
     }
 
+    /// Slow: each dial takes 5 s.
+    @Test("The subcommands work although a name lookup takes 5 s", arguments: SQLStore.allCases)
+    func slowLookup(on store: SQLStore) async throws {
+        let server = try await store.start().declaredEmpty()
+        let url = server.url.replacing("127.0.0.1", with: "slow.test")
+        let shell = try await preloading(Programs.shim("lookup")) + ["R=\(Programs.redlock)", "REDLOCK_NODES=\(url)"]
+        let commands = try [
+            "run -n job -- true", "status other | grep 'is free'", "doctor", "list --key-prefix other:",
+            "extend $($R acquire ticket)",
+        ].map {
+            try Conversation(shell + ["sh", "-c", "exec $R \($0)"])
+        }
+        for command in commands { await command.expect(exit: 0) }
+        withExtendedLifetime(server) {}
+    }
+
     @Test("redlock-bench measures the lock on single nodes of any store")
     func bench() async throws {
         let redis = try await startCluster(nodes: 1)

@@ -8,9 +8,11 @@ import Testing
 /// What administrators do to databases, and that none of it makes two holders.
 @Suite("A database that is not what it was", .timeLimit(.minutes(4)))
 struct StoreIdentityTests {
-    @Test("A new table grants at once, and a restart delays nobody and ends no lock", arguments: OtherStore.all)
+    @Test(
+        "A store that was declared empty grants at once, and a restart delays nobody and ends no lock",
+        arguments: OtherStore.all)
     func restart(on store: OtherStore) async throws {
-        let server = try await store.start()
+        let server = try await store.start().declaredEmpty()
         let (redlock, events) = try Redlock.guarded([server.url])
         let lease = try await redlock.acquire("held", ttl: .seconds(600))
         try await server.restart()
@@ -19,6 +21,27 @@ struct StoreIdentityTests {
         #expect(!events.events.contains { $0.kind == .nodeQuarantined })
         await lease.release()
         await redlock.shutdown()
+    }
+
+    @Test("`init` declares no store empty beside a node that is in use", arguments: OtherStore.all)
+    func besideUsedNode(on store: OtherStore) async throws {
+        let used = try await startDeclaredCluster(nodes: 1)
+        let server = try await store.start()
+        try await used.expect("$R init --node '\(used.urls[0])' --node '\(server.url)'", exits: 69, saying: "in use")
+        #expect(try await Redlock.firstAnswer(of: server.url).hasPrefix("quarantined"))
+    }
+
+    @Test(
+        "A store without a record is quarantined, and `init` is too late once it is in use", arguments: OtherStore.all)
+    func withoutRecord(on store: OtherStore) async throws {
+        let server = try await store.start()
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("it is new, or has restarted without its data"))
+        let run = try await Programs.run([
+            Programs.redlock, "acquire", "--node-timeout", "10s", "--node", server.url, "r",
+        ])
+        #expect(run.status == .exited(0), "the default quarantine ends: \(run.lines)")
+        _ = try await Programs.run([Programs.redlock, "init", "--node", server.url])
+        #expect(try await Redlock.firstAnswer(of: server.url).hasPrefix("quarantined"))
     }
 
     /// Slow: each store starts three times.
@@ -30,6 +53,8 @@ struct StoreIdentityTests {
         server.kill()
         try server.backUp()
         try await server.start()
+        // The backup lacks this record, so the holder notices the restore even if it renews before the command.
+        try await server.declaredEmpty()
         let (redlock, events) = try Redlock.guarded([server.url])
         let lease = try await redlock.acquire("held", ttl: .seconds(600))
         server.kill()
@@ -46,7 +71,7 @@ struct StoreIdentityTests {
 
     @Test("An administrator can make every client quarantine a server", arguments: OtherStore.all)
     func byHand(on store: OtherStore) async throws {
-        let server = try await store.start()
+        let server = try await store.start().declaredEmpty()
         let (redlock, events) = try Redlock.guarded([server.url])
         #expect(await redlock.answer() == "granted")
         try server.declareRestored()
@@ -76,7 +101,7 @@ struct StoreIdentityTests {
 struct SQLIdentityTests {
     @Test("An application's DATABASE_URL can be pasted", arguments: SQLStore.allCases)
     func pasted(on store: SQLStore) async throws {
-        let server = try await store.start()
+        let server = try await store.start().declaredEmpty()
         let options = store(
             postgreSQL: [
                 "sslmode=disable&connect_timeout=10&pool_max_conns=5",
@@ -95,7 +120,7 @@ struct SQLIdentityTests {
     #if MySQL
     @Test("A held lock is refused although the table changes its row at each attempt")
     func versions() async throws {
-        let server = try await MySQLServer.start(.mariaDB)
+        let server = try await MySQLServer.start(.mariaDB).declaredEmpty()
         try server.administrate("ALTER TABLE redlock ADD SYSTEM VERSIONING")
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
         let holder = try Redlock.patient([server.url])
@@ -107,7 +132,7 @@ struct SQLIdentityTests {
 
     @Test("Settings for results have no effect, and read-only transactions are named")
     func settings() async throws {
-        let server = try await MySQLServer.start(.mariaDB)
+        let server = try await MySQLServer.start(.mariaDB).declaredEmpty()
         try server.administrate("SET GLOBAL sql_select_limit = 0, GLOBAL group_concat_max_len = 4")
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
         try server.administrate("SET GLOBAL tx_read_only = 1")
@@ -119,7 +144,7 @@ struct SQLIdentityTests {
         "An ordinary user gets locks after a failover and its quarantine, also while the server has a source",
         arguments: [MySQLServer.Product.mariaDB, .mySQL].filter(\.isInstalled))
     func writableReplica(of product: MySQLServer.Product) async throws {
-        let primary = try await MySQLServer.start(product, settings: ["--log-bin"])
+        let primary = try await MySQLServer.start(product, settings: ["--log-bin"]).declaredEmpty()
         #expect(try await Redlock.firstAnswer(of: primary.url, quarantine: .seconds(1)) == "granted")
         let replica = try await primary.standby()
         #expect(try await Redlock.firstAnswer(of: replica.url).contains("it is a replica"))
@@ -165,6 +190,7 @@ struct PostgreSQLIdentityTests {
     func withoutWAL() async throws {
         let server = try await PostgreSQLServer.start()
         try server.administrate("ALTER FUNCTION pg_catalog.pg_current_wal_lsn RENAME TO refused")
+        try await server.declaredEmpty()
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
     }
 
@@ -177,7 +203,7 @@ struct PostgreSQLIdentityTests {
 
     @Test("A table that is restored from a dump is quarantined, also by a client that is connected")
     func dump() async throws {
-        let server = try await PostgreSQLServer.start()
+        let server = try await PostgreSQLServer.start().declaredEmpty()
         let (redlock, _) = try Redlock.guarded([server.url])
         #expect(await redlock.answer() == "granted")
         try server.administrate(
@@ -240,6 +266,7 @@ struct EtcdIdentityTests {
     @Test("A lock outlives each member of its cluster that hangs")
     func hungMember() async throws {
         let members = try await onOwnThread { try EtcdServer.startedMembers(3) }
+        try await members[0].declaredEmpty()
         let url = "etcd://" + members.map(\.name).joined(separator: ",")
         let (redlock, events) = try Redlock.observed([url]) { $0.nodeTimeout = .milliseconds(250) }
         let lease = try await redlock.acquire("held", ttl: .seconds(600), waitingUpTo: .seconds(60))
@@ -259,7 +286,7 @@ struct EtcdIdentityTests {
 
     @Test("redlock doctor reports a database that is full")
     func full() async throws {
-        let server = try await EtcdServer.start()
+        let server = try await EtcdServer.start().declaredEmpty()
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
         server.refuse(.outOfMemory)
         let doctor = try await Programs.run([Programs.redlock, "doctor", "--timeout", "20s", "--node", server.url])

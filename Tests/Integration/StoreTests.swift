@@ -244,6 +244,7 @@ struct SQLNodeTests {
                     "-c", "ssl=on", "-c", "ssl_cert_file=\(pair.certificate)", "-c", "ssl_key_file=\(pair.key)",
                 ],
                 mariaDB: ["--ssl-cert=\(pair.certificate)", "--ssl-key=\(pair.key)"]))
+        try await server.declaredEmpty()
         let url = "\(server.url)?ca=\(certificates.authority)"
         let redlock = try Redlock.patient([url])
         await (try redlock.acquire("resource", ttl: Self.ttl)).release()
@@ -372,7 +373,6 @@ struct SQLNodeTests {
     private static let statements = PostgreSQLStatements(schema: nil)
     private static let release = "UPDATE redlock SET expires = 'epoch' WHERE token = 'other'"
     #endif
-
 }
 
 /// Each state of a server in which it gives no locks, and the words for it.

@@ -22,7 +22,7 @@ struct CommandTests {
             ("run --seed 0 --profile tolerated --mutant canary", 1), ("mutants --budget 1 elapsed-from-wall-clock", 1),
             ("sweep --seeds 10 --mutant list-switched-at-once", 1),
             // 2: the search is not complete.
-            ("explore plain-3 --time-limit 1ms", 2),
+            ("explore plain-3 --time-limit 1ms", 2), ("coverage --seeds 0", 2),
             // 64: invalid arguments.
             ("", 64), ("dance", 64), ("run --seed -1", 64), ("run --profile calm", 64), ("run --mutant none", 64),
             ("run --nodes 0", 64), ("sweep --seeds 0", 64), ("replay", 64),

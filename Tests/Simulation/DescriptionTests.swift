@@ -104,8 +104,10 @@ struct DescriptionTests {
         arguments: FaultSyntax.all.map(\.example))
     func example(fault: String) async throws {
         let simulator = try Simulator()
-        let result = try await simulator.result("run --fencing --duration 8s --at '1s..2s \(fault)'")
-        let without = try await simulator.result("run --fencing --duration 8s")
+        // A small drift costs nothing unless the TTL is short.
+        let run = "run --fencing --duration 8s" + (fault.hasPrefix("drift") ? " --ttl 1s" : "")
+        let result = try await simulator.result("\(run) --at '1s..2s \(fault)'")
+        let without = try await simulator.result(run)
         // The beginning and the end of the fault are events too.
         #expect(try !(0...2).contains(#require(result.count("events")) - #require(without.count("events"))))
         guard case .string(let command)? = result["command"] else { throw Unexpected("no command") }

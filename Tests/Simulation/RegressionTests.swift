@@ -15,8 +15,8 @@ struct RegressionTests {
 
     /// These runs break an assumption of the guarantee, and the checker must say so. All others must hold.
     private static let outsideGuarantee = [
-        "clock-ahead-while-loading", "clock-back-and-forward-between-readings", "clock-strobe-between-looks",
-        "clock-strobe-of-an-extended-lease", "machine-stopped-wall-clock-late", "model-answer-lost-and-sent-again",
+        "clock-strobe-between-looks",
+        "clock-strobe-of-an-extended-lease", "machine-stopped-wall-clock-late",
         "model-bad-number-on-a-node-that-is-down", "model-machine-stopped-and-node-read-late",
         "model-machine-stopped-past-its-excuse",
     ].map { $0 + ".json" }

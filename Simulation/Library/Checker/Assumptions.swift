@@ -75,6 +75,7 @@ extension RunState {
         }
         let grants = promises.doubleGrants(between: earlier.attempt, and: later.attempt)
         guard grants.allSatisfy({ $0.isByDeposed || hasCause($0.key) }) else { return nil }
+        // ``Validity`` limits for how long the votes of an old primary may count.
         let breaches = grants.compactMap { grant in
             grant.isByDeposed
                 ? (.onePrimary, grant.key.node, "had an old primary that granted to \(client: grant.key.competitor)")
@@ -104,7 +105,8 @@ extension RunState {
         return Excuse(taken.compactMap(breach), for: lease)
     }
 
-    /// A key that the holder could have reclaimed has no cause. It cannot reclaim a key whose grant has not reached it.
+    /// Whether a fault explains the missing key: an assumption broke, the node is still quarantined, or its grant may not have reached the
+    /// holder. Only a broken assumption yields an excuse.
     private func hasCause(_ key: MissingKey) -> Bool {
         guard key.timeLeft > 0, key.promise.loss != nil else { return breach(behind: key) != nil }
         let delivery = key.promise.madeAt...key.promise.madeAt + options.releaseGrace
@@ -178,7 +180,17 @@ extension RunState {
             nodes[$0].isUp && !nodes[$0].isReplica && !hasKey(of: lease.attempt, on: $0, at: moment)
         }
         let granting = lacking.filter { standing(of: $0, for: competitor, at: moment) != .quarantined }
-        return granting == all ? all : granting.filter { standing(of: $0, for: competitor, at: moment) == .trusted }
+        let hasVeto = all.subtracting(granting).contains {
+            options.runsJobs(competitor) || answers($0, to: competitor, at: moment)
+        }
+        return !hasVeto ? granting : granting.filter { standing(of: $0, for: competitor, at: moment) == .trusted }
+    }
+
+    /// Whether the client is certain to get a vote from the node. After a fault, it needs time to connect again.
+    func answers(_ node: Int, to client: Int, at moment: Int64) -> Bool {
+        isQuiet(client, node: node, since: moment - options.reconnectBound)
+            && self[client: client, node: node].quarantinedUntil < clients[client].time(at: moment)
+            && standing(of: node, for: client, at: moment) != .quarantined && !mayHaveJumped(node, for: client)
     }
 
     /// Why the holder could not restore a lost key before the competitor's quarantine ended; nil if it could have.
@@ -205,7 +217,7 @@ extension RunState {
         }
         if key.promise.isRepairRefused { return "the node had another client's key" }
         if key.grantedAt > quarantine.lowerBound { return "its attempt was still under way" }
-        let toReconnect = options.nodeTimeout(of: key.holder) + options.connectTimeout
+        let toReconnect = options.nodeTimeout(of: key.holder) + options.dialTimeout(ofNode: key.node)
         let needed = max(clients[key.holder].quarantineTimes.reaction.count, toReconnect)
         return key.quarantine < needed ? "with its settings, noticing a loss can take \(Format.length(needed))" : nil
     }

@@ -35,7 +35,8 @@ package struct Checker: Sendable {
         ]
         if evidence == .everything {
             all += [
-                Validity(), QuarantineRule(), Ownership(), RepairRule(), Answers(), RequestLimits(), ReportedTimes(),
+                Validity(), QuarantineRule(), Veto(), Ownership(), RepairRule(), Answers(), RequestLimits(),
+                ReportedTimes(),
                 LossNotice(), ClientClockGain(), RunOnce(), MinimumHolds(),
             ]
         }

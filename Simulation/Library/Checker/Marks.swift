@@ -34,7 +34,6 @@ package enum Mark: Int, Hashable, Sendable, CaseIterable {
     case handedOver
     case subscriptionLost
     case quarantined
-    case lossByClockJump
     case outOfMemory
     case evicted
     case validityReduced
@@ -75,7 +74,6 @@ package enum Mark: Int, Hashable, Sendable, CaseIterable {
         case .handedOver: "a lock handed over inside a process"
         case .subscriptionLost: "a subscription connection reset"
         case .quarantined: "a node quarantined from voting"
-        case .lossByClockJump: "a loss because a node's clock was set forward"
         case .outOfMemory: "a node out of memory"
         case .evicted: "a key evicted"
         case .validityReduced: "a lease shortened: the client's wall clock gained on its boot clock"
@@ -108,7 +106,6 @@ package struct Marks: Hashable, Sendable {
             // As long as nodes keep their keys, a quorum of them cannot lose a valid key.
             case .lossByTaken: profile != .tolerated
             case .evicted: profile.forgets
-            case .lossByClockJump: profile.breaksClocks
             default: true
             }
         }

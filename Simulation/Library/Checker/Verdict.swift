@@ -68,6 +68,8 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     case progress
     /// A grant counted although its node was quarantined or recovering, or an attempt outlasted the quarantine.
     case quarantine
+    /// A grant depended on a recovering node, although another node had refused or could still answer.
+    case veto
     /// A holder lost its lock to restarts or failovers, although it could reach the nodes.
     case retention
     /// A node was quarantined without a reason, or a new process had to wait for longer than one quarantine.

@@ -187,12 +187,8 @@ extension Clients {
             if let worker = worker(of: lock, client: client) { timeline.record(.toldOfWait(caller: worker, waited)) }
         case .lost(let lock, _, let held), .released(let lock, let held):
             if let worker = worker(of: lock, client: client) { timeline.record(.toldOfHold(caller: worker, held)) }
-        case .quarantined(let index, let quarantine):
-            switch quarantine.reason {
-            case .clockJumped, .keyGone:
-                timeline.record(.suspected(client: client, node: processes[client].view[index]))
-            default: break
-            }
+        case .clockGained(let index, _), .keyVanished(let index, _):
+            timeline.record(.suspected(client: client, node: processes[client].view[index]))
         default: break
         }
     }

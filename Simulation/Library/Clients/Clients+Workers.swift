@@ -392,8 +392,7 @@ extension Clients {
         case .maximumHold:
             timeline.mark(.lossByMaximumHold)
         case .expired: timeline.mark(.lossByExpiry)
-        case .taken, .notReclaimed: timeline.mark(.lossByTaken)
-        case .clockJumped, .keyGone: timeline.mark(.lossByClockJump)
+        case .taken, .notReclaimed, .keyGone: timeline.mark(.lossByTaken)
         case .shutDown: timeline.mark(.shutdown)
         }
         recordPause(loss.pause, client: client, timeline: &timeline)

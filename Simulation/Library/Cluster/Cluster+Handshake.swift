@@ -45,7 +45,7 @@ extension SimulatedNode {
             ? NodeFacts(
                 name: name, incarnation: wasPromoted ? name + "/promoted" : name,
                 clock: clock, record: stored.record)
-            : NodeFacts(name: name, durableAs: "\(node)/\(failovers)", clock: clock, record: stored.record)
+            : NodeFacts(name: name, incarnation: "\(node)/\(failovers)", clock: clock, record: stored.record)
         facts.isReplica = stored.isReplica
         return facts
     }

@@ -42,8 +42,12 @@ extension RunDescription {
         options.checkToWrite = FaultSchedule.microseconds(min(Load.longestStep, options.ttl / 20))
         guard load.kind == .requests else {
             try refuse(["locks"], because: "a \(load.kind) has one lock; use --workload requests")
-            // A fixed quarantine treats jobs like requests.
-            options.jobClients = settings["quarantine", default: "auto"] == "auto" ? options.clients : 0
+            options.jobClients = options.clients
+            if settings["quarantine", default: "auto"] != "auto", options.toleratesAmnesia {
+                var fixed = ClientSettings()
+                fixed.quarantine = options.quarantine
+                options.clientSettings = Array(repeating: fixed, count: options.clients)
+            }
             return
         }
         options.resources = try value("locks", default: "1000").integer(in: 1...Load.lockLimit)

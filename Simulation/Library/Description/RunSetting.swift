@@ -92,7 +92,7 @@ struct RunSetting: Sendable {
             options.fencedClients = try value.isOn() ? options.clients : 0
         },
         RunSetting(
-            name: "clock-watch", placeholder: "on|off", defaultValue: "on", help: "distrust nodes whose clocks jump"
+            name: "clock-watch", placeholder: "on|off", defaultValue: "on", help: "renew when a node's clock gains"
         ) { value, options in
             options.watchesClocks = try value.isOn()
         },

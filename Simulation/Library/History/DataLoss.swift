@@ -15,10 +15,12 @@ struct DataLoss: Sendable {
     /// The node records that were stored after the loss.
     private var newRecords: [String?] = []
 
-    /// - Parameter isNoticed: Whether to assume that clients notice it at once, because the history has no handshakes.
-    init(at time: Int64, clients: Int, isNoticed: Bool) {
+    /// - Parameters:
+    ///   - earlier: The node's previous loss. A node that conceals that one conceals this one too, until it answers again.
+    ///   - isNoticed: Whether to assume that clients notice the loss at once, because the history has no handshakes.
+    init(at time: Int64, after earlier: DataLoss?, clients: Int, isNoticed: Bool) {
         at = time
-        isHidden = Array(repeating: false, count: clients)
+        isHidden = earlier?.isHidden ?? Array(repeating: false, count: clients)
         shownAt = Array(repeating: isNoticed ? time : Clock.never, count: clients)
     }
 
@@ -30,8 +32,7 @@ struct DataLoss: Sendable {
         let record = facts.record.flatMap(NodeRecord.init)
         let isValid = record != nil && [nil, record?.incarnation].contains(facts.incarnation)
         let passesOldRecord = isValid && !newRecords.contains(facts.record)
-        let passesAsNew = facts.isDurable && (facts.record == nil || isValid && record?.cause == .declaredEmpty)
-        isHidden[client] = passesOldRecord || passesAsNew
+        isHidden[client] = passesOldRecord
         if newRecords.isEmpty, let reading = facts.clock?.millisecondsRoundedUp {
             readings[reading] = readings[reading] ?? now
         }

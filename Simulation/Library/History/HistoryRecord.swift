@@ -52,7 +52,7 @@ package struct HistoryRecord: Sendable {
         case foundInvalid(grant: Int)
         /// The caller got the information that its process did not run for at least this time, in nanoseconds.
         case toldOfPause(client: Int, Int64)
-        /// The client quarantined a node because its clock was set, or because a key was gone early.
+        /// The client reported that a node's clock has gained, or that a key was gone early.
         case suspected(client: Int, node: Int)
         /// A refusal said that the node grants no new lock until this true time, because it may have lost data.
         case toldOfQuarantine(client: Int, node: Int, until: Int64)

@@ -152,7 +152,8 @@ extension RunState {
         case .nodeDeposed(let node): nodes[node].deposal = (now, clients.indices.map(time))
         case .dataLost(let node, .unseen): nodes[node].unseenLossAt = now
         case .dataLost(let node, .restart):
-            nodes[node].dataLoss = DataLoss(at: now, clients: clients.count, isNoticed: evidence == .probes)
+            nodes[node].dataLoss = DataLoss(
+                at: now, after: nodes[node].dataLoss, clients: clients.count, isNoticed: evidence == .probes)
             compareRates()
         case .nodeClock(let node, let clock, let step):
             nodes[node].clock = clock

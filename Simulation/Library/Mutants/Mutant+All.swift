@@ -15,7 +15,7 @@ extension Mutant {
     private static var known: [Mutant] { all + [canary] }
 
     /// The oracles that show that a second holder is possible.
-    static let twoHolders: [Oracle] = [.validity, .quarantine, .quorumMargin, .overlap]
+    static let twoHolders: [Oracle] = [.validity, .quarantine, .veto, .quorumMargin, .overlap]
 
     /// Fails in every run.
     package static var canary: Mutant {
@@ -85,7 +85,7 @@ extension Mutant {
                 "clock-watch-off", summary: "clock jumps are not noticed", killedBy: [.lossNotice],
                 workload: { $0.jumpMajorities() }),
             patched(
-                "lost-key-ignored", summary: "a key that is missing too early does not count as a clock jump",
+                "lost-key-ignored", summary: "a lease goes on although no quorum has its key",
                 killedBy: [.lossNotice], workload: { $0.strobeBetweenProbes() }),
             patched(
                 "missing-still-confirmed", summary: "a node that reported a missing key still counts as confirmed",

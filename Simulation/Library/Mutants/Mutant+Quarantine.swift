@@ -16,6 +16,21 @@ extension Mutant {
                 summary: "the grant of a recovering node counts although another node refuses",
                 killedBy: twoHolders, workload: { $0.leaveOneKey() }),
             patched(
+                "job-spares-failed-nodes", summary: "a job counts a recovering node although another node is down",
+                killedBy: [.quarantine],
+                workload: {
+                    $0.askDuringRecovery(lastNodePausedFor: 10_000)
+                    $0.options.jobClients = 2
+                }),
+            patched(
+                "pending-node-has-no-veto",
+                summary: "a request counts a recovering node before the others have answered", killedBy: [.veto],
+                workload: { $0.askDuringRecovery(lastNodePausedFor: 500) }),
+            patched(
+                "first-dial-has-no-veto",
+                summary: "a new process counts a recovering node while it still dials another", killedBy: [.veto],
+                workload: { $0.askDuringRecovery(lastNodePausedFor: 500) }),
+            patched(
                 "attempt-outlasts-quarantine", summary: "an attempt may take as long as its validity",
                 killedBy: [.quarantine],
                 workload: { $0.delayGrant() }),
@@ -185,6 +200,16 @@ extension FaultSchedule {
         faults.sort { $0.at < $1.at }
     }
 
+    /// Two of three nodes restart empty. After their quarantine, a new process asks while the last node is paused.
+    mutating func askDuringRecovery(lastNodePausedFor pause: Int64) {
+        script(nodes: 3)
+        fault(.clientCrash, at: 50, clients: [0], for: 450)
+        fault(.clientCrash, at: 50, clients: [1], for: 3_950)
+        fault(.nodeKill, at: 100, nodes: [0, 1], for: 100)
+        fault(.nodePause, at: 3_900, nodes: [2], for: pause)
+        acquire(1, at: 4_100, wait: 2_000)
+    }
+
     /// Pauses a client while its grant is under way. Meanwhile the only node restarts empty, and grants to another client.
     mutating func delayGrant() {
         script()
@@ -192,7 +217,7 @@ extension FaultSchedule {
         acquire(0, at: 100)
         fault(.clientPause, at: 100.1, clients: [0], for: 4_000)
         fault(.nodeKill, at: 200, nodes: [0], for: 100)
-        acquire(1, at: 500)
+        acquire(1, at: 500, wait: 1_000)
     }
 
     /// Promotes a replica, under a client whose processes live for half a second.

@@ -1,3 +1,5 @@
+import RedlockCore
+
 /// Describes schedules in sentences.
 package enum Explanation {
     /// The deployment, the lock and the workload.
@@ -6,7 +8,8 @@ package enum Explanation {
         let stores = NodeStore.allCases.filter(options.has).map {
             $0 == .redis ? "redis with persistence \(options.persistence.rawValue)" : $0.rawValue
         }
-        let quarantine = options.jobClients == options.clients ? options.recovery : options.quarantine
+        let quarantine =
+            options.jobClients == options.clients ? options.quarantineTimes(of: 0).job.count : options.quarantine
         let switches = [("clock watch", options.watchesClocks), ("fencing", options.fencedClients > 0)]
             .map { "\($0) \($1 ? "on" : "off")" }
         return [

@@ -44,7 +44,6 @@ extension Loss.Reason {
         case .notExtended: "the lease was not renewed in time"
         case .expired: "the lease expired"
         case .taken: "too many nodes no longer have its key"
-        case .clockJumped: "a node's clock jumped forward"
         case .notReclaimed: "its key could not be restored within the quarantine"
         case .keyGone: "a node lost its key before it expired"
         case .clockGained: "its wall clock jumped, and no quorum confirmed the lease"
@@ -60,7 +59,6 @@ extension Quarantine.Reason {
         case .dataLoss: "restart, failover or flush"
         case .recovering: "it is recovering, and not all nodes granted"
         case .clockJumped: "its clock jumped forward"
-        case .keyGone: "a key vanished before it expired"
         }
     }
 }

@@ -146,7 +146,7 @@ extension Scenario {
                 "clock-jump-forward",
                 summary:
                     "a clock of a bare majority jumps by more than the TTL; no other client gets the lock, the holder is told of the loss",
-                expected: .inconclusive([.quorumMargin], .clockSteps), grants: 1, marks: [.lossByClockJump]
+                expected: .inconclusive([.quorumMargin], .clockSteps), grants: 1, marks: [.lossByTaken]
             ) { $0.jumpOfBareMajority() },
             Scenario(
                 "clock-jump-forward-two-of-five", summary: "two of five clocks jump; the other three hold", grants: 1
@@ -158,7 +158,7 @@ extension Scenario {
             Scenario(
                 "clock-jump-forward-three-of-five",
                 summary: "three of five clocks jump: a majority is free until the holder learns of the loss",
-                expected: .inconclusive([.quorumMargin], .clockSteps), grants: 2, marks: [.lossByClockJump]
+                expected: .inconclusive([.quorumMargin], .clockSteps), grants: 2, marks: [.lossByTaken]
             ) {
                 $0.acquire(0, at: 100)
                 $0.fault(.nodeClockJump, at: 900, nodes: [0, 1, 2], amount: 5_000)

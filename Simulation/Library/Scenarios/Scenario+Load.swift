@@ -18,6 +18,15 @@ extension Scenario {
                 grants: FaultSchedule.crowd, losses: 0, simulatedOnly: reason
             ) { $0.askWithDefaults() },
             Scenario(
+                "race-with-defaults",
+                summary: "five clients with the default settings try a free lock at once, and one gets it", grants: 1
+            ) {
+                $0.options = SimulationOptions()
+                $0.options.clients = 5
+                $0.options.scripted = true
+                for client in 0..<5 { $0.acquire(client, at: 100, maximumAttempts: 0) }
+            },
+            Scenario(
                 "many-leases",
                 summary: "leases that were acquired together are kept by nodes that cannot extend them together",
                 grants: FaultSchedule.crowd, losses: 0, simulatedOnly: reason

@@ -100,13 +100,13 @@ extension Scenario {
             Scenario(
                 "machine-stopped-wall-clock-late",
                 summary: "the same, but the wall clock stays behind: the nodes' clocks reveal this a second later",
-                expected: stopped, grants: 2, marks: [.lossByClockJump]
+                expected: stopped, grants: 2, marks: [.lossByTaken]
             ) { $0.stopHolder(wallIsRightAfter: 60_000) },
             Scenario(
                 "machine-stopped-shortly",
                 summary:
                     "a holder's machine is stopped for part of the TTL; its wall clock and the nodes' clocks reveal this",
-                grants: 1, marks: [.validityReduced, .lossByClockJump]
+                grants: 1, marks: [.validityReduced, .extended]
             ) {
                 $0.acquire(0, at: 100)
                 $0.fault(.clientStop, at: 500, clients: [0], for: 700)
@@ -133,7 +133,7 @@ extension Scenario {
                 "log-being-written",
                 summary:
                     "the append-only file is switched on, and the node crashes before it is written; the other client waits",
-                grants: 1, marks: [.quarantined]
+                grants: 1
             ) {
                 $0.options.persistence = .none
                 $0.options.logTime = SimulationOptions.milliseconds(5_000)

@@ -144,7 +144,7 @@ extension Scenario {
             Scenario(
                 "log-switched-off",
                 summary: "the append-only file is switched off, and on again by a restart",
-                grants: 2, marks: [.quarantined], seconds: 12
+                grants: 2, seconds: 12
             ) {
                 $0.switchLogOff(for: 3_500)
             },
@@ -190,6 +190,14 @@ extension Scenario {
                 grants: 2
             ) { $0.leaveOneKey() },
             Scenario(
+                "short-quarantine-last-key-out-of-reach",
+                summary: "the same, but the node with the last key is down; a request gets the lock",
+                expected: .inconclusive([.overlap], .reclaim), grants: 2
+            ) {
+                $0.leaveOneKey()
+                $0.fault(.nodePause, at: 600, nodes: [1], for: 7_000)
+            },
+            Scenario(
                 "short-quarantine-no-key-left",
                 summary: "a holder is cut off, and the only node restarts empty; a request gets the lock",
                 expected: .inconclusive([.overlap], .reclaim), grants: 2
@@ -201,6 +209,22 @@ extension Scenario {
             ) {
                 $0.exposeHolder()
                 $0.options.jobClients = 2
+            },
+            Scenario(
+                "job-after-cold-start",
+                summary:
+                    "with one node missing, a job waits for the recovery, and takes no failed attempt for a holder",
+                grants: 1, seconds: 45, simulatedOnly: "it takes minutes"
+            ) {
+                $0.options = SimulationOptions()
+                $0.options.nodes = 3
+                $0.options.clients = 1
+                $0.options.jobClients = 1
+                $0.options.scripted = true
+                $0.fault(.clientCrash, at: 500, clients: [0], for: 3_500)
+                $0.fault(.nodeWipe, at: 1_000, nodes: [0, 1], for: 100)
+                $0.fault(.nodeKill, at: 1_000, nodes: [2], for: 44_000)
+                $0.acquire(0, at: 4_100, maximumAttempts: 0)
             },
             Scenario(
                 "short-quarantine-slow-grant",

@@ -152,9 +152,14 @@ package struct SimulationOptions: Hashable, Sendable {
     /// How much a clock may be off, in parts per billion, so that any two stay within the allowed drift.
     var allowedRate: Int64 { driftPartsPerMillion * 1_000 / 2 }
 
+    func dialTimeout(ofNode node: Int) -> Int64 {
+        max(connectTimeout, store(ofNode: node).capabilities.shortestDialTimeout.count)
+    }
+    var longestDial: Int64 { (0..<nodes).map(dialTimeout).reduce(0, max) }
+
     /// The longest time until the library has noticed a dead connection and has a new one: silence, dial, and back-off.
     var reconnectBound: Int64 {
-        silenceTimeout + 2 * connectTimeout + Self.milliseconds(2_000)
+        silenceTimeout + 2 * longestDial + Self.milliseconds(2_000)
     }
 
     /// The value that the library's configuration derives.

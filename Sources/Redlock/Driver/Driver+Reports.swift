@@ -123,6 +123,14 @@ extension Driver {
         case .unverified(let node, let reason):
             event = about(.nodeUnverified, node: node)
             event?.reason = reason
+        case .clockGained(let node, let gain):
+            event = about(.nodeExpiresEarly, node: node)
+            event?.reason =
+                "its clock gained \(gain.millisecondsRoundedUp) ms on this machine's, so locks there expire early unless they are renewed"
+        case .keyVanished(let node, let early):
+            event = about(.nodeExpiresEarly, node: node)
+            event?.reason =
+                "it lost a lock \(early.millisecondsRoundedUp) ms before its expiry; check its clock and its eviction policy"
         case .evicts(let node, let policy):
             event = about(.nodeEvicts, node: node)
             event?.reason =

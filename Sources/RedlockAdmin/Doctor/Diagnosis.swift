@@ -34,11 +34,10 @@ package struct Diagnosis: Sendable {
         if !away.isEmpty {
             findings += SetFindings.recovering(reports.filter { !away.contains($0.node) }, expected: expected)
         }
-        let silent = Set(findings.filter(\.costsVote).flatMap(\.nodes))
         var counted: Set<String> = []
         // A server that does not report its run_id counts as a server of its own.
         voters = reports.map { (node: $0.node, server: $0.server?.runID ?? $0.node) }
-            .filter { !silent.contains($0.node) && counted.insert($0.server).inserted }.map(\.node)
+            .filter { !away.contains($0.node) && counted.insert($0.server).inserted }.map(\.node)
         findings += SetFindings.sameServer(reports)
         for (list, name) in zip(self.lists, lists.isEmpty ? [""] : [" of the old list", " of the new list"]) {
             // Sentinels and clusters have their own spare servers.

@@ -52,8 +52,7 @@ extension NodeFindings {
                     seen: "its clock is \(Nanoseconds(abs(clock.offset.count)).text) "
                         + "\(clock.offset < .zero ? "behind" : "ahead of") ours (± \(clock.uncertainty.text))",
                     risk:
-                        "If the clock is set forward, locks there end early, and clients quarantine the node from "
-                        + "voting for up to 36 s.",
+                        "If the clock is set forward, locks there end early. A step of more than 3 s also begins a quarantine.",
                     change:
                         "Let NTP correct it by slewing (chronyd with `makestep 1 3`). Set "
                         + "it only while the node is stopped."

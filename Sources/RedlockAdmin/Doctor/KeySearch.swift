@@ -62,7 +62,9 @@ package struct KeySearch: Sendable {
         let deadline = BootClock.nanoseconds + timeLimit.count
         let (results, finished) = AsyncStream<(Int, NodeResult)>.makeStream()
         for (node, address) in addresses.enumerated() {
-            try startThread { finished.yield((node, search(address, until: deadline))) }
+            // A search of a SQL server dials twice.
+            let end = deadline + 2 * address.store.capabilities.shortestDialTimeout.count
+            try startThread { finished.yield((node, search(address, until: end))) }
         }
         var report = Report()
         var counts: [[UInt8]: Int] = [:]

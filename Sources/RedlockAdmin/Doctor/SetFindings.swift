@@ -43,15 +43,15 @@ enum SetFindings {
         ]
     }
 
-    /// The nodes whose grants do not count while another node has no vote.
+    /// The nodes whose grants do not count for jobs while another node has no vote.
     static func recovering(_ reports: [NodeReport], expected: Expectations) -> [Finding] {
         reports.filter { $0.server?.quarantine != nil }.map { report in
             Finding(
-                .problem, code: .recovering,
+                .warning, code: .recovering,
                 seen: "it is new or has lost data recently, and another node has no vote",
                 risk: "For \(expected.quarantineTimes.recovery.secondsText) after the first client has connected, "
-                    + "its grant counts only if all nodes grant. Holders can still renew.",
-                change: "Fix the other node, or wait.", costsVote: true, nodes: [report.node])
+                    + "its grant does not count for new jobs. Requests and holders can use it.",
+                change: "Fix the other node, or wait.", nodes: [report.node])
         }
     }
 

@@ -22,12 +22,13 @@ struct Attempt: Sendable {
     var nodesWithKey: NodeSet { fencing?.nodesWithKey ?? tally.granted }
 
     /// Whether a quorum has set the key and, with fencing, accepted the token.
-    func isWon(_ quorum: GrantQuorum) -> Bool { quorum.isMet(by: tally.granted) }
+    func isWon(_ quorum: GrantQuorum) -> Bool { quorum.isMet(by: tally.granted, failed: tally.failed) }
 
     /// Whether the missing votes cannot make a quorum any more.
     func isLost(_ quorum: GrantQuorum) -> Bool {
         let isTokenFinal = fencing?.mayRaise == false
-        return quorum.isOutOfReach(without: isTokenFinal ? tally.declined.union(tally.tooLow) : tally.declined)
+        return quorum.isOutOfReach(
+            refused: isTokenFinal ? tally.refused.union(tally.tooLow) : tally.refused, failed: tally.failed)
     }
 
     mutating func record(_ vote: Vote, from node: Int, policy: Policy) {

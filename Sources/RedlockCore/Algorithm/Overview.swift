@@ -22,7 +22,8 @@
 ///
 /// - Requests: ``LockSession`` feeds the machine, and carries out its actions. Votes on an earlier attempt do not reach it.
 /// - Nodes: connections, and in Trust, which votes count. A node that may have lost locks is first in *quarantine*: it grants nothing,
-///   and holders *reclaim* their keys by setting them again. Then it is *recovering*: its grant counts only if all nodes grant.
+///   and holders *reclaim* their keys by setting them again. Then it is *recovering*: its grant counts only if all nodes that
+///   answer grant, and for a job only if all nodes do.
 /// - Lease: how a holder keeps its keys, and learns early that it is losing them.
 /// - Waiting and Load: when the next attempt begins.
 /// - Kinds: what semaphores, several names and a minimum hold add to the plain lock.

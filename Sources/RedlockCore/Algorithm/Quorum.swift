@@ -70,18 +70,31 @@ package struct Quorum: Hashable, Sendable {
 
 /// Whose grants win an attempt.
 ///
-/// A node that is recovering from a loss of data may have forgotten a holder that could not reclaim its key. Any other node may have
-/// the last key of that holder. So *the grant of a recovering node counts only if all nodes grant.*
+/// A node that is recovering from a loss of data may have forgotten a holder that could not reclaim its key, and any other node may have
+/// that holder's last key. The rule: *if a majority depends on a recovering node, every node that answers must grant. A job needs the
+/// grants of all nodes.* A node that is unreachable, failing or quarantined has no veto over a request, because a rolling restart with
+/// one node down would otherwise stop the service.
+///
+/// For example, node 1 of 3 is down, and node 2 restarts at 0 s. Nodes 2 and 3 grant requests from 3 s on, and jobs from 36 s on.
 struct GrantQuorum: Sendable {
     let majority: Quorum
     /// The nodes that have a vote.
     let voters: NodeSet
     var recovering = NodeSet()
+    var workload = Workload.request
 
-    func isMet(by granted: NodeSet) -> Bool {
-        let isUnanimous = voters.subtracting(granted).isEmpty
+    /// - Parameter failed: The nodes that have given no vote that counts, and are not waited for.
+    func isMet(by granted: NodeSet, failed: NodeSet) -> Bool {
+        let mustGrant = workload == .job ? voters : voters.subtracting(failed)
+        let isUnanimous = mustGrant.subtracting(granted).isEmpty
         return majority.isMet(by: isUnanimous ? granted : granted.subtracting(recovering))
     }
 
-    func isOutOfReach(without nodes: NodeSet) -> Bool { !isMet(by: voters.subtracting(nodes)) }
+    /// Whether these nodes can win an attempt while all others are away.
+    func isMet(byOnly nodes: NodeSet) -> Bool { isMet(by: nodes, failed: voters.subtracting(nodes)) }
+
+    /// Whether the attempt fails even if all other nodes grant.
+    func isOutOfReach(refused: NodeSet = NodeSet(), failed: NodeSet) -> Bool {
+        !isMet(by: voters.subtracting(refused).subtracting(failed), failed: failed)
+    }
 }

@@ -15,11 +15,15 @@ package struct Capabilities: Hashable, Sendable {
     package var canBeDeposed = true
     /// How many round trips one command may take. The node timeout is for each of them.
     package var roundTrips: Int64 = 1
+    /// The least time that a dial gets, whatever the connect timeout. A dial to a SQL server includes a name lookup and about ten round trips.
+    package var shortestDialTimeout = Nanoseconds.zero
 
     package static let redis = Capabilities(store: "Redis", hasAllModes: true, hasChannels: true)
     /// A command to a SQL server waits for the transaction under way, and its own may have to be repeated.
-    package static let postgreSQL = Capabilities(store: "PostgreSQL", hasChannels: true, roundTrips: 3)
-    package static let mariaDB = Capabilities(store: "MariaDB or MySQL", isPipelined: false, roundTrips: 3)
+    package static let postgreSQL = Capabilities(
+        store: "PostgreSQL", hasChannels: true, roundTrips: 3, shortestDialTimeout: .seconds(10))
+    package static let mariaDB = Capabilities(
+        store: "MariaDB or MySQL", isPipelined: false, roundTrips: 3, shortestDialTimeout: .seconds(10))
     /// etcd counts whole seconds, and looks for leases that are over twice a second. A transaction may need a lease first.
     package static let etcd = Capabilities(
         store: "etcd", shortestTTL: .seconds(5), hasWallClock: false, isPipelined: false, canBeDeposed: false,
@@ -65,6 +69,8 @@ extension Parameters {
     /// ``quarantines`` are set.
     package mutating func adapt(to stores: [Capabilities]) {
         unpipelined = NodeSet(first: stores.count).filter { !stores[$0].isPipelined }
+        slowDials.nodes = NodeSet(first: stores.count).filter { stores[$0].shortestDialTimeout > .zero }
+        slowDials.timeout = stores.map(\.shortestDialTimeout).reduce(.zero, max)
         let all = NodeSet(first: nodes)
         confirmed = quarantines ? all.filter { stores.isEmpty || stores[$0].canBeDeposed } : NodeSet()
         let able = all.filter { stores.isEmpty || stores[$0].hasAllModes }

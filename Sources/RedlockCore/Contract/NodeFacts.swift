@@ -5,8 +5,6 @@ package struct NodeFacts: Hashable, Sendable {
     package var name: String?
     /// A word that changes whenever the server may have lost writes: for Redis at a restart and at a promotion.
     package var incarnation: String?
-    /// Whether its restarts lose nothing, so that it is new if it has no record.
-    package var isDurable = false
     /// How many replicas it has, if all of them follow it without lag. Zero only if it has had none lately.
     package var followingReplicas: Int?
     package var isReplica: Bool
@@ -14,6 +12,8 @@ package struct NodeFacts: Hashable, Sendable {
     package var clock: Nanoseconds?
     /// The text of the ``NodeRecord``; nil if there is none.
     package var record: String?
+    /// How much of the dial had passed when the server's address was known. The connection confirms the server from then on.
+    package var lookupTime = Nanoseconds.zero
     /// What the server does not show, and why. For people.
     package var hidden: String?
     /// The permission that the user lacks to read the incarnation, such as `+info`.
@@ -32,12 +32,6 @@ package struct NodeFacts: Hashable, Sendable {
         self.isReplica = isReplica
         self.clock = clock
         self.record = record
-    }
-
-    /// Facts of a store whose restarts lose nothing. It may have lost locks only if its record is that of another server.
-    package init(name: String, durableAs incarnation: String, clock: Nanoseconds?, record: String?) {
-        self.init(name: name, incarnation: incarnation, clock: clock, record: record)
-        isDurable = true
     }
 
     /// The record, if it is valid and holds for this incarnation. If the incarnation is unknown, any valid record holds.

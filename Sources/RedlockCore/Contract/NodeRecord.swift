@@ -4,7 +4,7 @@
 package struct NodeRecord: Hashable, Sendable, CustomStringConvertible {
     /// What the client that wrote the record found. A later case never has a shorter quarantine.
     package enum Cause: String, CaseIterable, Comparable, Sendable {
-        /// The node is known to be new: an operator has said so, or its store loses nothing.
+        /// The node is known to be new, because an operator has said so.
         case declaredEmpty = "empty"
         /// Nothing showed that the node had been used before. It may be new, or may have lost everything.
         case firstUse = "first-use"

@@ -6,9 +6,8 @@
 struct ConfirmedKeys: Sendable {
     /// The keys that one round has set or renewed.
     struct Keys: Sendable {
-        /// When that round began, and when it was won.
+        /// When that round began.
         var start = Instant.distantPast
-        var wonAt = Instant.distantPast
         var ttl = Nanoseconds.zero
         var nodes = NodeSet()
 
@@ -31,8 +30,8 @@ struct ConfirmedKeys: Sendable {
     /// No lease.
     init() {}
 
-    init(of attempt: Attempt, ttl: Nanoseconds, wonAt: Instant) {
-        latest = Keys(start: attempt.start, wonAt: wonAt, ttl: ttl, nodes: attempt.nodesWithKey)
+    init(of attempt: Attempt, ttl: Nanoseconds) {
+        latest = Keys(start: attempt.start, ttl: ttl, nodes: attempt.nodesWithKey)
         tally = attempt.tally
     }
 
@@ -62,20 +61,13 @@ struct ConfirmedKeys: Sendable {
 
     /// Makes the nodes that granted a renewal the confirmed ones. If a longer TTL had made the keys last longer already, the nodes of
     /// that round stay, because only they have such keys.
-    mutating func confirm(by renewal: Renewal, at now: Instant) {
+    mutating func confirm(by renewal: Renewal) {
         guard renewal.start + renewal.ttl >= latest.expiry else { return }
         earlier.append(latest)
         forgetEarlierKeys(on: renewal.tally.locked.union(renewal.tally.refused))
-        latest = Keys(start: renewal.start, wonAt: now, ttl: renewal.ttl, nodes: renewal.tally.granted)
+        latest = Keys(start: renewal.start, ttl: renewal.ttl, nodes: renewal.tally.granted)
         round = renewal.round
         tally = renewal.tally
-    }
-
-    /// Takes the node out of the confirmed ones if its key expires by `end`. Returns whether it did.
-    mutating func remove(_ node: Int, ifExpiringBy end: Instant) -> Bool {
-        guard latest.nodes.contains(node), latest.expiry <= end else { return false }
-        latest.nodes.remove(node)
-        return true
     }
 
     private mutating func forgetEarlierKeys(on nodes: NodeSet) {

@@ -7,8 +7,6 @@ struct Repairs: Sendable {
     private var next = Instant.distantFuture
     /// How many repairs were sent since the last round.
     private var count = 0
-    /// Nodes that have the key again, but whose votes do not count.
-    private var uncounted = NodeSet()
 
     func deadline(for lease: borrowing Hold) -> Instant {
         lease.renewal == nil && !lease.isFailing ? next : .distantFuture
@@ -40,19 +38,8 @@ struct Repairs: Sendable {
         plan(for: lease, keys: keys, at: &context)
         // Rounded down, so that the key lasts no longer than the others. It still outlasts the validity, which is 2 ms shorter.
         let milliseconds = (keys.latest.expiry - context.now).count / 1_000_000
-        let lacking = NodeSet(first: context.parameters.nodes).subtracting(keys.latest.nodes).subtracting(uncounted)
+        let lacking = NodeSet(first: context.parameters.nodes).subtracting(keys.latest.nodes)
         return milliseconds > 0 ? (lacking, milliseconds) : nil
-    }
-
-    mutating func recordVote(_ vote: Vote, from node: Int) {
-        if vote.lacksKey { uncounted.remove(node) }
-    }
-
-    /// Takes the answer to a repair. Returns whether the node has the key now.
-    mutating func recordAnswer(_ vote: Vote, from node: Int) -> Bool {
-        if vote.isQuarantined { uncounted.insert(node) }
-        recordVote(vote, from: node)
-        return vote == .granted || uncounted.contains(node)
     }
 }
 

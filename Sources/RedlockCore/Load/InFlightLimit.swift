@@ -33,14 +33,9 @@ struct InFlightLimit: Sendable {
 }
 
 extension NodeSession {
-    /// Whether its votes count, at least those on renewals: now, or after the handshake or the stall that is under way.
-    var mayVoteSoon: Bool {
-        dialer.connection != nil && trust.countsRenewals
-    }
+    /// Whether its votes count, at least those on renewals: now, or after the first handshake or the stall that is under way.
+    var mayVoteSoon: Bool { dialer.failure == nil && trust.alias == nil }
 
     /// The vote of a command that was never sent, because too few nodes had capacity.
-    var failureWithoutCapacity: Vote.Failure {
-        if case .backingOff = dialer.phase { return .unreachable(dialer.lastFailure) }
-        return isStalled ? .stalled : .overloaded
-    }
+    var failureWithoutCapacity: Vote.Failure { dialer.failure ?? (isStalled ? .stalled : .overloaded) }
 }

@@ -17,6 +17,9 @@ struct CommandsInFlight: Sendable {
 
     var nextTimeout: Instant { timedOut < all.count ? all[timedOut].deadline : .distantFuture }
 
+    /// Whether a command had timed out by this instant, and nothing has been answered since.
+    func isSilent(since instant: Instant) -> Bool { isStalled && max(all[0].deadline, lastAnswerAt) <= instant }
+
     /// When the connection counts as dead.
     func silenceDeadline(_ policy: Policy) -> Instant {
         all.isEmpty ? .distantFuture : max(lastAnswerAt, all[0].sentAt) + policy.parameters.silenceTimeout

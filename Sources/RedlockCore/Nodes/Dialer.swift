@@ -2,7 +2,7 @@
 struct Dialer: Sendable {
     private(set) var phase = ConnectionPhase.idle
     /// Why the last connection has ended, or the last dial has failed.
-    private(set) var lastFailure = ""
+    private var lastFailure = "not connected"
     /// Until when requests wait for the node, which has no connection or has stalled; nil while it answers.
     private(set) var expectedBack: Instant?
     private(set) var dialledAt = Instant(nanoseconds: 0)
@@ -21,12 +21,16 @@ struct Dialer: Sendable {
     var connection: ConnectionID? { phase.connection }
     var deadline: Instant { phase.deadline }
 
+    /// The vote of a node that is known to be down. That includes a redial, which may hang: an attempt that waited for it would keep
+    /// its keys on the other nodes meanwhile. Nil while there is a connection, and during the first dial.
+    var failure: Vote.Failure? { isReady || firstDialDeadline != nil ? nil : .unreachable(lastFailure) }
+
     var firstDialDeadline: Instant? { isFirstDial && deadline < .distantFuture ? deadline : nil }
 
     /// Returns false if the node is connected, being dialled, or shut down.
-    mutating func beginDial(_ connection: ConnectionID, at context: borrowing Context) -> Bool {
+    mutating func beginDial(_ connection: ConnectionID, timeout: Nanoseconds, at context: borrowing Context) -> Bool {
         guard self.connection == nil, phase != .closed else { return false }
-        phase = .connecting(connection, deadline: context.now + context.parameters.connectTimeout)
+        phase = .connecting(connection, deadline: context.now + timeout)
         dialledAt = context.now
         handshakeError = nil
         beginOutage(at: context)

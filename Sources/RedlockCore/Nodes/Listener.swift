@@ -17,9 +17,9 @@ struct Listener: Sendable {
 }
 
 extension Listener {
-    mutating func connect(_ connection: ConnectionID, at context: borrowing Context) {
+    mutating func connect(_ connection: ConnectionID, until deadline: Instant) {
         precondition(self.connection == nil, "a node has one subscription connection")
-        phase = .connecting(connection, deadline: context.now + context.parameters.connectTimeout)
+        phase = .connecting(connection, deadline: deadline)
     }
 
     /// Notes that the connection is made; false if it is not the one that was being dialled.

@@ -4,7 +4,7 @@ struct NodeSession: Sendable {
     var dialer = Dialer()
     var inFlight: CommandsInFlight
     var trust: NodeTrust
-    /// Commands that wait for the connection, or for a ``Confirmation``. They were never sent, so they were never applied.
+    /// Commands that wait for the first connection, or for a ``Confirmation``. They were never sent, so they were never applied.
     private var queued = Deque<PendingCommand>()
     private(set) var owed = OwedReleases()
     private(set) var recentReleases = RecentReleases()
@@ -25,15 +25,20 @@ struct NodeSession: Sendable {
     /// Whether it is connected and not stalled, and its answer to a release counts.
     var isResponsive: Bool { dialer.isReady && !isStalled && trust.alias == nil }
 
-    /// Whether it is responsive, and its grants count.
-    func isUsable(at now: Instant) -> Bool { isResponsive && !trust.isQuarantined(at: now) }
-
     /// From when the node is expected to grant. That is never for a node which has been away for longer than a reconnect takes.
     @inline(__always)
     func grantsFrom(for workload: Workload, at context: borrowing Context) -> Instant {
         let trustedFrom = trust.grantsCountFrom(for: workload, at: context)
-        guard let expectedBack = dialer.expectedBack else { return trustedFrom }
+        guard let expectedBack = slowDialEnd(at: context) ?? dialer.expectedBack else { return trustedFrom }
         return context.now < expectedBack ? max(trustedFrom, expectedBack) : .distantFuture
+    }
+
+    /// The deadline of a dial for which commands have waited beyond the connect timeout; see ``Parameters/slowDials``.
+    private func slowDialEnd(at context: borrowing Context) -> Instant? {
+        guard let oldest = queued.first, oldest.sentAt + context.parameters.connectTimeout < context.now else {
+            return nil
+        }
+        return dialer.firstDialDeadline ?? trust.confirmation.dial?.deadline
     }
 
     /// Whether a shutdown has to wait for a write that no broadcast tracks.
@@ -54,7 +59,7 @@ extension NodeSession {
     enum Submission: Hashable, Sendable {
         /// Send it now.
         case send
-        /// It is sent when the connection is ready, or fails at its deadline.
+        /// It is sent when the connection is ready and confirmed, and fails if the dial does.
         case queued
         /// A release that is sent first on the next connection.
         case owed(droppedOldest: Bool)
@@ -71,21 +76,12 @@ extension NodeSession {
             owed.resetTries()
         } else if let failure = refusal(of: pending.content, at: pending.sentAt, policy: policy) {
             return .failed(failure)
-        } else if !dialer.isReady {
-            // A process that has just started has had no time to connect.
-            return enqueue(pending, timesOut: !dialer.isFirstDial)
-        } else if !trust.isConfirmed(at: pending.sentAt, policy: policy), pending.command.isVote {
-            return enqueue(pending, timesOut: false)
+        } else if !dialer.isReady || !trust.isConfirmed(at: pending.sentAt, policy: policy) && pending.command.isVote {
+            queued.append(pending)
+            return .queued
         }
         inFlight.append(pending)
         return .send
-    }
-
-    /// - Parameter timesOut: If false, only the connect timeout limits the wait.
-    private mutating func enqueue(_ pending: consuming PendingCommand, timesOut: Bool) -> Submission {
-        if !timesOut { pending.deadline = .distantFuture }
-        queued.append(pending)
-        return .queued
     }
 
     /// Why the session refuses a command other than a release; nil if it accepts the command.
@@ -94,26 +90,21 @@ extension NodeSession {
     /// has nothing to take back.
     @inline(__always)
     private func refusal(of content: PendingCommand.Content, at now: Instant, policy: Policy) -> Vote.Failure? {
-        let isOptional = content.command.isRepair && !content.isRenewal
-        guard waitingCount < (isOptional ? Limits.commandsBeforeRepairs : Limits.commandsPerNode) else {
+        guard waitingCount < (content.isOptionalRepair ? Limits.commandsBeforeRepairs : Limits.commandsPerNode) else {
             return .overloaded
         }
-        switch dialer.phase {
-        case .ready where isStalled && trust.alias == nil: return .stalled
-        case .ready: return trust.reasonNotToSend(content, at: now, policy: policy)
-        case .connecting where !content.command.isRepair: return nil
-        case .backingOff: return .unreachable(dialer.lastFailure)
-        case .idle, .connecting, .closed: return .unreachable("not connected")
+        guard dialer.isReady else {
+            return dialer.failure ?? (content.command.isRepair ? .unreachable("not connected") : nil)
         }
+        if isStalled, trust.alias == nil { return .stalled }
+        return trust.reasonNotToCount(content, sentAt: now, at: now, policy: policy)
     }
 
     /// Notes that the session itself sends this command.
-    private mutating func track(_ command: Command, at context: borrowing Context, deadline: Instant = .distantFuture)
+    private mutating func track(_ command: Command, at context: borrowing Context)
         -> Command
     {
-        var pending = PendingCommand(command, at: context)
-        pending.deadline = min(deadline, pending.deadline)
-        inFlight.append(pending)
+        inFlight.append(PendingCommand(command, at: context))
         return command
     }
 
@@ -188,23 +179,19 @@ extension NodeSession {
         -> Flush
     {
         dialer.becomeReady(connection, at: batch.now)
-        let recordChange = observe(facts, isHandshake: true, askedAt: dialer.dialledAt, in: &batch)
-        trust.confirmation.confirm(at: dialer.dialledAt)
+        let recordChange = observe(facts, isHandshake: true, askedAt: dialer.dialledAt + facts.lookupTime, in: &batch)
+        trust.confirmation.confirm(at: dialer.dialledAt + facts.lookupTime)
         probedAt = dialer.dialledAt
         isReadingBack = false
 
-        // Queued commands keep their deadlines, so what goes ahead of them must not time out later.
-        let deadline = queueDeadline
         var first: [Command] = []
-        if batch.policy.parameters.watchesClocks { first.append(beginSample(at: batch.context, deadline: deadline)) }
-        if let recordChange { first += write(recordChange, at: batch.context, deadline: deadline) }
-        first += owed.takeAll(at: batch.now).map { track($0, at: batch.context, deadline: deadline) }
+        if batch.policy.parameters.watchesClocks { first.append(beginSample(at: batch.context)) }
+        if let recordChange { first += write(recordChange, at: batch.context) }
+        first += owed.takeAll(at: batch.now).map { track($0, at: batch.context) }
         var flush = flushQueue(at: batch.context, isWanted: isWanted)
         flush.send = first + flush.send
         return flush
     }
-
-    private var queueDeadline: Instant { queued.isEmpty ? .distantFuture : queued[0].deadline }
 
     /// Takes the commands out of the queue that the last confirmation covers.
     mutating func flushQueue(at context: borrowing Context, isWanted: (Purpose) -> Bool) -> Flush {
@@ -213,11 +200,13 @@ extension NodeSession {
             _ = queued.removeFirst()
             if !isWanted(pending.purpose) {
                 flush.unwanted.append(pending)
-            } else if let failure = trust.reasonNotToSend(pending.content, at: context.now, policy: context.policy) {
+            } else if let failure = trust.reasonNotToCount(
+                pending.content, sentAt: context.now, at: context.now, policy: context.policy)
+            {
                 flush.failed.append((pending, failure))
             } else {
                 pending.sentAt = context.now
-                pending.deadline = min(pending.deadline, context.now + context.parameters.nodeTimeout)
+                pending.deadline = context.now + context.parameters.nodeTimeout
                 inFlight.append(pending)
                 flush.send.append(pending.command)
             }
@@ -269,11 +258,9 @@ extension NodeSession {
     }
 
     /// Begins to read the clock if that is due. Call it before sending anything that counts, so that a clock jump is
-    /// known before the vote. Each renewal needs a reading, which renewals that are sent together share.
-    mutating func sampleIfDue(beforeRenewal: Bool = false, at context: borrowing Context) -> Command? {
-        let due = sampleDeadline(context.policy)
-        let isNeeded = beforeRenewal && due < .distantFuture && trust.clock.lastSample != context.now
-        return due <= context.now || isNeeded ? beginSample(at: context) : nil
+    /// known before the vote.
+    mutating func sampleIfDue(at context: borrowing Context) -> Command? {
+        sampleDeadline(context.policy) <= context.now ? beginSample(at: context) : nil
     }
 
     /// The same for the order in wait queues, which needs the clock even if it is not watched.
@@ -281,9 +268,9 @@ extension NodeSession {
         isResponsive && !isFull && trust.clock.due <= context.now ? beginSample(at: context) : nil
     }
 
-    private mutating func beginSample(at context: borrowing Context, deadline: Instant = .distantFuture) -> Command {
+    private mutating func beginSample(at context: borrowing Context) -> Command {
         trust.clock.recordSampleSent(at: context.now)
-        return track(Command(asking: .clock), at: context, deadline: deadline)
+        return track(Command(asking: .clock), at: context)
     }
 
     private func probeDeadline(interval: Nanoseconds, policy: Policy) -> Instant {
@@ -323,17 +310,18 @@ extension NodeSession {
     }
 
     /// Writes the record and reads it back, because another client may have been first.
-    private mutating func write(_ change: Command, at context: borrowing Context, deadline: Instant = .distantFuture)
+    private mutating func write(_ change: Command, at context: borrowing Context)
         -> [Command]
     {
         isReadingBack = true
-        return [change, Command(asking: .identity)].map { track($0, at: context, deadline: deadline) }
+        return [change, Command(asking: .identity)].map { track($0, at: context) }
     }
 
     /// When to begin a confirmation, if this client holds or acquires locks.
     @inline(__always)
     func confirmationDeadline(_ policy: Policy) -> Instant {
-        dialer.isReady && trust.needsConfirmation(policy) ? trust.confirmation.due(policy) : .distantFuture
+        guard dialer.isReady, isStalled || trust.needsConfirmation(policy) else { return .distantFuture }
+        return trust.confirmation.due(isStalled: isStalled, policy: policy)
     }
 }
 
@@ -356,13 +344,15 @@ extension NodeSession {
 
     /// Whether the server is probed and confirmed although no vote is being sent.
     @inline(__always)
-    private func isWatched(isHolding: Bool) -> Bool { isHolding || hasQueued || recentReleases.watchEnd != nil }
+    private func isWatched(isHolding: Bool) -> Bool {
+        isHolding || isStalled || hasQueued || recentReleases.watchEnd != nil
+    }
 
     /// When this session next needs ``handleTimer(at:isHolding:receivedUntil:)``. `isHolding`: this client holds a lease.
     @inline(__always)
     func deadline(isHolding: Bool, policy: Policy) -> Instant {
         var deadline = min(dialer.deadline, inFlight.silenceDeadline(policy))
-        deadline = min(deadline, min(inFlight.nextTimeout, queueDeadline))
+        deadline = min(deadline, inFlight.nextTimeout)
         deadline = min(deadline, trust.deadline(policy))
         if let end = recentReleases.watchEnd { deadline = min(deadline, end) }
         if isWatched(isHolding: isHolding) {
@@ -385,9 +375,8 @@ extension NodeSession {
             trust.confirmation.dropEvidence()
             return .timedOut(inFlight.timeOutNext())
         }
-        if queueDeadline <= context.now { return .timedOut(queued.removeFirst()) }
         if trust.endQuarantineIfOver(at: context.now) { return .quarantineOver }
-        if trust.confirmation.timeout(context.policy) <= receivedUntil { return .confirmationTimedOut }
+        if trust.confirmation.timeout <= receivedUntil { return .confirmationTimedOut }
         if let end = recentReleases.watchEnd, end <= context.now { recentReleases.watchEnd = nil }
         let isWatched = isWatched(isHolding: isHolding)
         if isWatched, confirmationDeadline(context.policy) <= context.now { return .beginConfirmation }

@@ -7,10 +7,8 @@ struct Nodes: Sendable {
     enum Event: Sendable {
         /// A command gets no answer.
         case failed(Purpose, Vote.Failure)
-        /// Its clock jumped or it lost a key, so grants that were counted already may end too early.
-        case distrusted(Quarantine)
-        /// It may have lost keys, which their holders are to reclaim.
-        case lostData
+        /// Its keys may end this much too early: by a gain of its clock, or by `forever` after a loss of data.
+        case keysShortened(by: Nanoseconds)
         /// The time from which it is expected to grant has changed.
         case availabilityChanged
         /// It takes subscriptions from now on.
@@ -65,8 +63,6 @@ struct Nodes: Sendable {
 // MARK: - Trust
 
 extension Nodes {
-    /// Whether the node is connected and not stalled, and its votes count.
-    func isUsable(_ node: Int, at now: Instant) -> Bool { sessions[node].isUsable(at: now) }
     /// Whether the node is connected and not stalled, and its answer to a release counts.
     func isResponsive(_ node: Int) -> Bool { sessions[node].isResponsive }
     /// The nodes that reject this client for good.
@@ -96,10 +92,10 @@ extension Nodes {
     }
 
     /// Whose grants win an attempt that begins at this instant.
-    func grantQuorum(at instant: Instant, policy: Policy) -> GrantQuorum {
+    func grantQuorum(for workload: Workload, at instant: Instant, policy: Policy) -> GrantQuorum {
         guard instant < recoveryEnd else { return GrantQuorum(majority: policy.quorum, voters: all) }
         let recovering = all.filter { instant < sessions[$0].trust.memory.recoveryEnd(policy) }
-        return GrantQuorum(majority: policy.quorum, voters: distinct, recovering: recovering)
+        return GrantQuorum(majority: policy.quorum, voters: distinct, recovering: recovering, workload: workload)
     }
 
     /// The nodes that are expected to grant at this instant.
@@ -110,7 +106,8 @@ extension Nodes {
     /// When an attempt can win again, after reconnects, quarantines and recoveries. It is now if one can, or if no end is expected.
     func interruptionEnd(for workload: Workload, at context: borrowing Context) -> Instant {
         func canWin(at instant: Instant) -> Bool {
-            grantQuorum(at: instant, policy: context.policy).isMet(by: granting(workload, by: instant, at: context))
+            grantQuorum(for: workload, at: instant, policy: context.policy).isMet(
+                byOnly: granting(workload, by: instant, at: context))
         }
         guard !canWin(at: context.now) else { return context.now }
         let changes = sessions.flatMap {
@@ -152,15 +149,8 @@ extension Nodes {
         return all.contains { sessions[$0].awaitsReleases(includingLate: late.contains($0)) }
     }
 
-    /// Quarantines a node that lost a key before its time, as after a jump of its clock. It is not known how far the clock went. So
-    /// no key that was set before is certain.
-    mutating func distrust(_ node: Int, keyGoneEarlyBy early: Nanoseconds, into batch: inout Batch) {
-        let end = batch.now + batch.context.policy.times.recovery
-        let quarantine = Quarantine(.keyGone(early: early), since: batch.now, until: end)
-        if sessions[node].trust.distrust(quarantine, at: batch.now) {
-            batch.report(.quarantined(node: node, quarantine))
-        }
-        post(.distrusted(quarantine), of: node)
+    mutating func reportVanishedKey(on node: Int, early: Nanoseconds, into batch: inout Batch) {
+        sessions[node].trust.reportEarlyExpiry(.keyVanished(node: node, early: early), into: &batch)
     }
 
     /// Takes the answer to a probe. The connection ends if the server gives no locks, or if a proxy has led it to another one.
@@ -190,7 +180,7 @@ extension Nodes {
         guard hasLostData(node, since: before.changeSeenAt) else { return }
         let releases = sessions[node].repeatReleases(at: batch.context)
         batch.send(releases, to: node)
-        post(.lostData, of: node)
+        post(.keysShortened(by: .forever), of: node)
     }
 
     /// Makes the probes due that a shutdown waits for; see ``RecentReleases``.
@@ -204,7 +194,8 @@ extension Nodes {
 extension Nodes {
     private mutating func beginConfirmation(_ node: Int, into batch: inout Batch) {
         let connection = newConnection()
-        sessions[node].trust.confirmation.beginDial(connection, at: batch.now)
+        sessions[node].trust.confirmation.beginDial(
+            connection, at: batch.now, timeout: batch.policy.dialTimeout(of: node))
         batch.directives.append(.beginConfirmation(node: node, connection))
     }
 
@@ -224,7 +215,11 @@ extension Nodes {
             return
         }
         guard !sessions[node].trust.memory.isUnchanged(facts) else {
-            sessions[node].trust.confirmation.confirm(at: start)
+            guard !sessions[node].inFlight.isSilent(since: start) else {
+                return disconnect(node, reason: "it answers only on a new connection", kind: .unreachable, into: &batch)
+            }
+            if sessions[node].hasQueued { post(.availabilityChanged, of: node) }
+            sessions[node].trust.confirmation.confirm(at: start + facts.lookupTime)
             return sendQueued(to: node, isWanted: isWanted, into: &batch)
         }
         // If the address ever leads back to the old server, that must not look as if it had seen all locks.
@@ -273,7 +268,7 @@ extension Nodes {
         var asked = NodeSet()
         var failed: [NodeFailure] = []
         for node in nodes {
-            if isVote, let sample = sessions[node].sampleIfDue(beforeRenewal: command.isExtension, at: batch.context) {
+            if isVote, let sample = sessions[node].sampleIfDue(at: batch.context) {
                 batch.directives.append(.send(sample, to: node))
             }
             if isVote, let probe = sessions[node].probeIfDue(beforeRenewal: command.isExtension, at: batch.context) {
@@ -310,7 +305,7 @@ extension Nodes {
         _ answer: Answer, of node: Int, on connection: ConnectionID, isWanted: (Purpose) -> Bool,
         into batch: inout Batch
     ) -> (content: PendingCommand.Content, vote: Vote)? {
-        precondition(events.isEmpty, "a node is distrusted before its next vote is counted")
+        precondition(events.isEmpty, "a quarantine begins before its next vote is counted")
         guard case .ready(connection) = sessions[node].dialer.phase else { return nil }
         guard !sessions[node].inFlight.all.isEmpty else {
             disconnect(node, reason: "it sent an unexpected reply", kind: .unreachable, into: &batch)
@@ -364,8 +359,10 @@ extension Nodes {
     ) -> Bool {
         switch sent.command.operation {
         case .ask(.clock):
-            let quarantine = sessions[node].trust.compareClock(answer, sentAt: sent.sentAt, into: &batch)
-            if let quarantine { post(.distrusted(quarantine), of: node) }
+            if let gain = sessions[node].trust.compareClock(answer, sentAt: sent.sentAt, into: &batch) {
+                post(.availabilityChanged, of: node)
+                post(.keysShortened(by: gain), of: node)
+            }
             return true
         case .ask(.identity):
             recordProbe(answer, of: node, sentAt: sent.sentAt, isWanted: isWanted, into: &batch)
@@ -423,7 +420,9 @@ extension Nodes {
 
     mutating func connect(_ node: Int, into batch: inout Batch) {
         let connection = newConnection()
-        guard sessions[node].dialer.beginDial(connection, at: batch.context) else { return }
+        guard
+            sessions[node].dialer.beginDial(connection, timeout: batch.policy.dialTimeout(of: node), at: batch.context)
+        else { return }
         batch.directives.append(.connect(node: node, connection))
     }
 
@@ -567,7 +566,7 @@ extension Nodes {
 
     private mutating func dialListener(_ node: Int, into batch: inout Batch) {
         let connection = newConnection()
-        subscriptions[node].connect(connection, at: batch.context)
+        subscriptions[node].connect(connection, until: batch.now + batch.policy.dialTimeout(of: node))
         batch.directives.append(.listen(node: node, connection))
     }
 
@@ -637,7 +636,8 @@ extension Nodes {
         case .send(let command): batch.directives.append(.send(command, to: node))
         case .connect: connect(node, into: &batch)
         case .disconnect(let reason, let kind): disconnect(node, reason: reason, kind: kind, into: &batch)
-        case .timedOut(let entry): fail([entry], on: node, with: .timedOut, into: &batch)
+        case .timedOut(let entry):
+            fail([entry] + sessions[node].removeQueued(), on: node, with: .timedOut, into: &batch)
         }
         return true
     }

@@ -15,6 +15,9 @@ struct PendingCommand: Sendable {
 
         /// Whether it renews a key, or reclaims one for a renewal.
         var isRenewal: Bool { if case .extend = purpose { true } else { command.isExtension } }
+
+        /// Whether it sets a key again without being a vote.
+        var isOptionalRepair: Bool { command.isRepair && !isRenewal }
     }
 
     let content: Content

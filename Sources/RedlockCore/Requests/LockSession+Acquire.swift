@@ -62,7 +62,6 @@ extension LockSession {
     }
 
     mutating func recordRaiseVote(_ vote: Vote, from node: Int, round: UInt32, effects: inout Effects) -> Outcome? {
-        LostKeys.checkRaise(vote, from: node, of: machine, effects: &effects)
         guard round == machine.attempt.fencing?.raises else { return nil }
         updateKeys(with: vote, from: node, round: 0, effects: &effects)
         let action = machine.recordRaiseVote(vote, from: node, quorum: grantQuorum(effects), at: effects.context)
@@ -79,7 +78,8 @@ extension LockSession {
     /// An adoption only renews keys, and renewals count on a recovering node too.
     private func grantQuorum(_ effects: borrowing Effects) -> GrantQuorum {
         effects.nodes.grantQuorum(
-            at: adoption == nil ? machine.attempt.askedAt : .distantFuture, policy: effects.policy)
+            for: request.workload, at: adoption == nil ? machine.attempt.askedAt : .distantFuture,
+            policy: effects.policy)
     }
 
     private mutating func carryOut(_ action: LockMachine.AttemptAction, effects: inout Effects) -> Outcome? {
@@ -104,7 +104,7 @@ extension LockSession {
 
     private mutating func grant(effects: inout Effects) {
         let attempt = machine.attempt
-        keys = ConfirmedKeys(of: attempt, ttl: request.ttl, wonAt: effects.now)
+        keys = ConfirmedKeys(of: attempt, ttl: request.ttl)
         explanation = LeaseExplanation(attempt)
         repairs.plan(for: machine.lease, keys: keys, at: &effects.context)
         let grant = Grant(
@@ -147,6 +147,9 @@ extension LockSession {
         wait = .nextAttempt(at: request.deadline)
         // A request without a quorum of nodes leaves the queues, because it would keep out those that have one.
         abortAttempt(entry: refusal.reason == .heldByAnother ? queue?.entry : queue?.leavingEntry, effects: &effects)
+        if refusal.reason == .unavailable, machine.attempt.tally.votes.contains(where: \.isQuarantined) {
+            lookUpHolder(effects: &effects)
+        }
         return .retry(after: refusal)
     }
 
@@ -177,7 +180,7 @@ extension LockSession {
         effects.send(command, to: targets, purpose: .none)
     }
 
-    private func refusal(_ reason: Refusal.Reason, policy: Policy) -> Refusal {
+    func refusal(_ reason: Refusal.Reason, policy: Policy) -> Refusal {
         let attempt = machine.attempt
         let votes =
             attempt.number > 0 ? attempt.tally.votes : Array(repeating: .notAsked, count: policy.parameters.nodes)
@@ -236,7 +239,8 @@ extension LockSession {
     }
 
     mutating func updateInterruption(_ effects: borrowing Effects) {
-        interruption.update(&request, nodes: effects.nodes, at: effects.context)
+        let end = effects.nodes.interruptionEnd(for: request.workload, at: effects.context)
+        interruption.update(&request, until: end, at: effects.context)
     }
 
     /// Notes that a node may be free. Returns whether to ask all nodes again.

@@ -26,7 +26,10 @@ extension LockSession {
     mutating func recordRenewalVote(_ vote: Vote, on verb: Verb?, from node: Int, round: UInt32, effects: inout Effects)
     {
         guard let reclaim = Reclaim(on: node, for: self, effects: effects) else {
-            return countRenewalVote(vote, from: node, round: round, effects: &effects)
+            let key = keys.key(on: node)
+            countRenewalVote(vote, from: node, round: round, effects: &effects)
+            if vote.lacksKey { handleMissing(key, on: node, effects: &effects) }
+            return
         }
         switch reclaim.action(for: vote, on: verb, at: effects.context) {
         case .setKey(let milliseconds):
@@ -44,19 +47,15 @@ extension LockSession {
 
     private mutating func countRenewalVote(_ vote: Vote, from node: Int, round: UInt32, effects: inout Effects) {
         effects.report(.vote(id, node: node, vote))
-        let finding = LostKeys.finding(in: vote, from: node, keys: keys, effects: effects)
         updateKeys(with: vote, from: node, round: round, effects: &effects)
         carryOut(machine.recordRenewalVote(vote, from: node, round: round, at: &effects.context), effects: &effects)
-        guard let finding, machine.hasLease else { return }
-        if case .gone = finding { loseUnlessQuorum(keys.latest.nodes, reason: .keyGone, effects: &effects) }
-        lostKeys.record(finding, from: node, round: round, effects: &effects)
     }
 
     private mutating func carryOut(_ action: LockMachine.RenewalAction, effects: inout Effects) {
         switch action {
         case .wait: break
         case .renewed(let renewal):
-            keys.confirm(by: renewal, at: effects.now)
+            keys.confirm(by: renewal)
             repairs.beginRound()
             repairs.plan(for: machine.lease, keys: keys, at: &effects.context)
             effects.report(.extended(id, validUntil: machine.lease.validUntil, votes: renewal.tally.votes))
@@ -97,7 +96,6 @@ extension LockSession {
         guard machine.isHeld else { return }
         explanation.record(vote, from: node, round: round)
         keys.recordVote(vote, from: node, round: round)
-        repairs.recordVote(vote, from: node)
         repairs.plan(for: machine.lease, keys: keys, at: &effects.context)
     }
 
@@ -111,40 +109,35 @@ extension LockSession {
         // After a later round, this key ends too early to count, and that round has asked the node itself.
         guard machine.isHeld, round == keys.round else { return }
         keys.update(node, by: vote, round: round)
-        if repairs.recordAnswer(vote, from: node) { effects.report(.repaired(id, node: node)) }
+        if vote == .granted { effects.report(.repaired(id, node: node)) }
         repairs.plan(for: machine.lease, keys: keys, at: &effects.context)
     }
 
-    /// Takes back the node's grant of the attempt, or begins the renewal that will ``Reclaim`` the key. A renewal that is under way may
-    /// have passed the node by, so another follows it.
-    mutating func handleDataLoss(on node: Int, effects: inout Effects) -> Outcome? {
-        if machine.isAcquiring, machine.attempt.nodesWithKey.contains(node) {
-            let quarantine = effects.nodes.lastQuarantine(of: node, for: request.workload, policy: effects.policy)
-            return recordFailures([(node, .quarantined(quarantine, at: effects.now))], effects: &effects)
-        }
-        if keys.key(on: node) != nil {
-            machine.renew(ttl: machine.lease.extraRenewalTTL(at: effects.now), for: [], at: effects.context)
-        }
-        return nil
+    /// A key that vanishes from a running server is repaired after the next round that is won. If no quorum has it, the lease is lost.
+    private mutating func handleMissing(_ key: ConfirmedKeys.Keys?, on node: Int, effects: inout Effects) {
+        guard effects.policy.parameters.watchesClocks, machine.isHeld, let early = key?.timeLeft(at: effects.context)
+        else { return }
+        effects.nodes.reportVanishedKey(on: node, early: early, into: &effects.batch)
+        // Keys of earlier rounds do not count, because they end before the lease does.
+        loseUnlessQuorum(keys.latest.nodes, reason: .keyGone, effects: &effects)
     }
 
-    /// Takes back what a distrusted node has granted: in the attempt, in the renewal, and for the lease.
-    mutating func handleDistrust(of node: Int, during quarantine: Quarantine, effects: inout Effects) -> Outcome? {
-        let failure = Vote.Failure.quarantined(quarantine, at: effects.now)
-        // A shorter distrust follows from a small step of the clock, which cannot harm the keys that outlast it.
-        let harmsAllKeys = quarantine.until - quarantine.since >= effects.policy.times.recovery
-        let horizon = harmsAllKeys ? .distantFuture : quarantine.until
-        let keyMayExpireEarly = machine.attempt.start + request.ttl <= horizon
-        if machine.isAcquiring, machine.attempt.tally.locked.contains(node), keyMayExpireEarly {
-            return recordFailures([(node, failure)], effects: &effects)
+    /// Acts on a node that has lost its data, or whose clock has gained. An attempt loses the node's grant if that begins a quarantine. A
+    /// holder renews at once, which will ``Reclaim`` the key after a loss of data. A renewal that is under way may have passed the node by, so
+    /// another follows it.
+    ///
+    /// - Parameter shortening: By how much the node's keys may end early.
+    mutating func handleShortenedKeys(on node: Int, by shortening: Nanoseconds, effects: inout Effects) -> Outcome? {
+        if machine.isAcquiring, machine.attempt.nodesWithKey.contains(node),
+            let quarantine = effects.nodes.quarantine(
+                of: node, for: request.workload, at: machine.attempt.askedAt, policy: effects.policy)
+        {
+            return recordFailures([(node, .quarantined(quarantine, at: effects.now))], effects: &effects)
         }
-        if let renewal = machine.lease.renewal, renewal.tally.granted.contains(node) {
-            countRenewalVote(.failed(failure), from: node, round: renewal.round, effects: &effects)
+        let canWaitForRenewal = machine.lease.wantsRenewal && shortening <= effects.policy.drift(of: request.ttl)
+        if keys.key(on: node) != nil, !canWaitForRenewal {
+            machine.renew(ttl: machine.lease.extraRenewalTTL(at: effects.now), for: [], at: effects.context)
         }
-        guard machine.isHeld, keys.remove(node, ifExpiringBy: horizon) else { return nil }
-        explanation.record(.failed(failure), from: node, round: explanation.round)
-        let reason: Loss.Reason = if case .keyGone = quarantine.reason { .keyGone } else { .clockJumped }
-        loseUnlessQuorum(keys.latest.nodes, reason: reason, effects: &effects)
         return nil
     }
 }
@@ -154,7 +147,9 @@ extension LockSession {
 extension LockSession {
     /// A lease whose key is not on a quorum is lost at once, because another client may get the lock at any moment.
     private mutating func loseUnlessQuorum(_ nodesWithKey: NodeSet, reason: Loss.Reason, effects: inout Effects) {
-        if machine.isHeld, !effects.policy.quorum.isMet(by: nodesWithKey) { lose(reason, effects: &effects) }
+        if machine.isHeld, !effects.policy.quorum.isMet(by: nodesWithKey) {
+            lose(reason, effects: &effects)
+        }
     }
 
     /// - Parameter votes: What to show instead of the votes of the last round.

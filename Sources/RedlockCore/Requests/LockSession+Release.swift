@@ -26,9 +26,6 @@ extension LockSession {
         // A node in quarantine has kept other clients out, even without the key.
         let wasUnprotected = vote.lacksKey && !effects.nodes.keepsOut(request.workload, on: node, at: effects.context)
         let action = machine.recordReleaseVote(vote, from: node, wasUnprotected: wasUnprotected, policy: effects.policy)
-        if let finding = LostKeys.finding(in: vote, from: node, keys: keys, effects: effects) {
-            lostKeys.record(finding, from: node, round: LostKeys.releaseRound, effects: &effects)
-        }
         if minimumHold.keepsKey {
             guard let isKept = MinimumHold.isKept(by: machine.release, policy: effects.policy) else { return }
             if !isKept { effects.answer(.minimumHoldNotKept(id)) }

@@ -23,13 +23,13 @@ struct LockSession: Sendable {
     var wait = Wait.queued
     var interruption = Interruption()
     var refusals = RefusalDetails()
+    var lookup = HolderLookup()
     /// Nil until the request meets the nodes' wait queues.
     var queue: QueueState?
 
     // Holding
     var keys = ConfirmedKeys()
     var repairs = Repairs()
-    var lostKeys = LostKeys()
     var risk = RiskState()
     var explanation = LeaseExplanation()
 
@@ -63,6 +63,7 @@ struct LockSession: Sendable {
             wants(.attempt(id, number: number)) && round == machine.attempt.fencing?.raises
         // Also if that round was won without the node, which may then become one more confirmed node.
         case .extend(_, let round): machine.isHeld && (round == machine.lease.renewal?.round || round == keys.round)
+        case .lookup: machine.isUndecided
         case .repair: false
         case .release, .adminRequest, .none: true
         }

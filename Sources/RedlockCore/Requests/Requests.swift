@@ -23,7 +23,8 @@ extension Requests {
         let index = locks.begin(lock, request: request, at: effects.now)
         guard !effects.batch.isShuttingDown else { return locks[index].abandon(.shutDown, effects: &effects) }
         let key = ResourceKey(bytes: request.key, isList: request.mode == .several)
-        locks[index].updateInterruption(effects)
+        // Behind a holder of this process, the request waits for that holder, and not for the nodes.
+        if !waiting.isHeld(key) { locks[index].updateInterruption(effects) }
         waiting.join(index, key: key, deadline: locks[index].request.deadline, at: effects.context)
         takeTurns(effects: &effects)
     }
@@ -195,9 +196,25 @@ extension Requests {
         case .extend(_, let round):
             locks[index].recordRenewalVote(vote, on: reply?.verb, from: node, round: round, effects: &effects)
         case .repair(_, let round): locks[index].recordRepair(vote, from: node, round: round, effects: &effects)
+        case .lookup:
+            if let refusal = locks[index].recordLookup(reply?.answer, from: node, policy: effects.policy) {
+                waitForHolder(index, refusal: refusal, effects: &effects)
+            }
         case .release: locks[index].recordReleaseVote(vote, from: node, effects: &effects)
         case .adminRequest, .none: break
         }
+    }
+
+    /// Acts on a ``HolderLookup`` that has found a holder, also for the requests that are queued behind this one.
+    private mutating func waitForHolder(_ index: Int, refusal: Refusal, effects: inout Effects) {
+        for waiter in [index] + waiting.queued(behind: index) { locks[waiter].endInterruption(at: effects.context) }
+        if locks[index].request.deadline <= effects.now {
+            locks[index].refuse(refusal, effects: &effects)
+        } else {
+            locks[index].pause(until: locks[index].deadline(effects.policy), at: effects.now)
+        }
+        waiting.recordRefusal(index, refusal: refusal)
+        takeTurns(effects: &effects)
     }
 
     /// Fails a vote that reports an implausible fencing counter. A plausible one is remembered, so that the next proposal exceeds it.
@@ -219,15 +236,11 @@ extension Requests {
     mutating func receive(_ event: Nodes.Event, of node: Int, effects: inout Effects) {
         switch event {
         case .failed(let purpose, let failure): record(.failed(failure), from: node, for: purpose, effects: &effects)
-        case .distrusted(let quarantine):
+        case .keysShortened(let time):
             for index in locks.used {
                 followUp(
-                    locks[index].handleDistrust(of: node, during: quarantine, effects: &effects), of: index,
+                    locks[index].handleShortenedKeys(on: node, by: time, effects: &effects), of: index,
                     effects: &effects)
-            }
-        case .lostData:
-            for index in locks.used {
-                followUp(locks[index].handleDataLoss(on: node, effects: &effects), of: index, effects: &effects)
             }
         case .availabilityChanged: updateInterruptions(effects)
         case .listening: waiting.subscribeAll(on: node, effects: &effects)
@@ -248,7 +261,7 @@ extension Requests {
     }
 
     private mutating func updateInterruptions(_ effects: borrowing Effects) {
-        for index in locks.used where locks[index].machine.isUndecided {
+        for index in locks.used where locks[index].machine.isUndecided && waiting.ahead(of: index) != .holder {
             let before = locks[index].request.deadline
             locks[index].updateInterruption(effects)
             let deadline = locks[index].request.deadline

@@ -11,11 +11,10 @@ struct Interruption: Sendable {
 
     var hasOccurred: Bool { end != .distantPast }
 
-    /// Estimates the end anew, and moves the request's deadline by the difference: backwards if the nodes are back early.
-    mutating func update(_ request: inout AcquireRequest, nodes: borrowing Nodes, at context: borrowing Context) {
+    /// Takes a new estimate of the end, and moves the request's deadline by the difference: backwards if the nodes are back early.
+    mutating func update(_ request: inout AcquireRequest, until estimate: Instant, at context: borrowing Context) {
         let now = context.now
         let deadline = request.deadline
-        let estimate = nodes.interruptionEnd(for: request.workload, at: context)
         let limit = context.policy.longestInterruption(for: request.workload)
         let credited = max(end, now)
         // Attempts that ran past the deadline count too. Otherwise a slow server would revive a request again and again.
@@ -30,6 +29,7 @@ struct Interruption: Sendable {
 
 extension Policy {
     fileprivate func longestInterruption(for workload: Workload) -> Nanoseconds {
-        parameters.reconnectWait + (parameters.quarantines ? times.length(after: .lostData, for: workload) : .zero)
+        parameters.reconnectWait + parameters.slowDials.timeout
+            + (parameters.quarantines ? times.length(after: .lostData, for: workload) : .zero)
     }
 }

@@ -46,7 +46,7 @@ struct RefusalDetails: Sendable {
             if isConfirmed { return .otherPermits(count) }
         }
         // It is an outage, and not contention, if a quorum is out of reach whatever the others say.
-        guard !grants.isOutOfReach(without: tally.failed.union(otherPermits.nodes)) else { return .unavailable }
+        guard !grants.isOutOfReach(failed: tally.failed.union(otherPermits.nodes)) else { return .unavailable }
         let mayShowHolder =
             areExplained && !obstacles.haveQuorum(quorum) && obstacles.haveQuorum(quorum, with: tally.pending)
         return mayShowHolder ? nil : .heldByAnother

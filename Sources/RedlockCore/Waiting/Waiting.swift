@@ -188,10 +188,20 @@ extension Waiting {
         for index in inOrder { endWait(of: index) }
     }
 
+    func queued(behind head: Int) -> [Int] { contention(of: head).map { Array(contentions[$0].queue.all) } ?? [] }
+
     /// What is ahead of a request in this process; nil unless it is queued.
     func ahead(of index: Int) -> Refusal.Ahead? {
         guard case .contending(let entry, isQueued: true) = member(index) else { return nil }
         return contentions[entry].isHeld ? .holder : .contender
+    }
+
+    /// Whether a request of this process holds the resource, and keeps others out.
+    func isHeld(_ key: ResourceKey) -> Bool {
+        if let index = uncontended[key.shortDigest], case .alone(key, let isHeld) = members[Int(index)] {
+            return isHeld
+        }
+        return contentions.index(of: key).map { contentions[$0].isHeld } == true
     }
 
     /// The head of a request's contention, if a request behind it has no time left and waits for its outcome.

@@ -87,6 +87,8 @@ internal import RedlockIO
 // MARK: - Opening
 
 extension MySQLConnection {
+    var resolvedAt: Int64? { handle?.resolvedAt }
+
     func open() {
         connector.dial(address) { [self] outcome in
             guard case .dialling = phase else { return }

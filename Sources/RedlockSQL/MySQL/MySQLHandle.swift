@@ -7,6 +7,9 @@ internal import RedlockPlatform
 /// An open connection of the client library. It is closed with its last reference.
 @safe final class MySQLHandle {
     let pointer: UnsafeMutablePointer<MYSQL>
+    /// When the name lookup had ended, on the `BootClock`.
+    private(set) var resolvedAt: Int64?
+    private var hasTimedOut = false
 
     /// Whether the library is ready. It makes the process ignore SIGPIPE.
     private static let isReady = libmariadb.mysql_server_init(0, nil, nil) == 0
@@ -26,19 +29,44 @@ internal import RedlockPlatform
         }
         let handle = unsafe MySQLHandle(pointer)
         handle.setOptions(for: address, name: name, blocks: blocks)
-        let connection = unsafe libmariadb.mysql_real_connect(
-            pointer, host, address.user, address.password, address.databaseName, UInt32(port), nil,
-            UInt(CLIENT_MULTI_STATEMENTS))
-        guard unsafe connection != nil else {
+        guard handle.open(host: host, port: port, as: address) else {
             // The library says only that it could not connect.
             let isRefused =
-                [2_002, 2_003].contains(handle.message.code) && SocketAddress.isRefused(host: host, port: port)
+                !handle.hasTimedOut && [2_002, 2_003].contains(handle.message.code)
+                && SocketAddress.isRefused(host: host, port: port)
             throw isRefused ? DialFailure("Connection refused", kind: .refused) : handle.message.outage
         }
         guard unsafe address.tls == nil || libmariadb.mysql_get_ssl_cipher(pointer) != nil else {
             throw DialFailure("the server does not offer TLS", kind: .denied)
         }
+        KeepAlive.enable(on: unsafe libmariadb.mysql_get_socket(pointer))
         return handle
+    }
+
+    /// Connects step by step, because the blocking call does not show when its name lookup has ended. Returns whether it succeeded.
+    private func open(host: String, port: UInt16, as address: NodeAddress) -> Bool {
+        let texts: [String?] = [host, address.user, address.password, address.databaseName]
+        return unsafe withCStrings(texts.map { $0 ?? "" }) { copies in
+            func text(_ index: Int) -> UnsafePointer<CChar>? { unsafe texts[index] == nil ? nil : copies[index] }
+            var result: UnsafeMutablePointer<MYSQL>?
+            var awaited = unsafe libmariadb.mysql_real_connect_start(
+                &result, pointer, text(0), text(1), text(2), text(3), UInt32(port), nil, UInt(CLIENT_MULTI_STATEMENTS))
+            resolvedAt = BootClock.nanoseconds
+            while awaited != 0 {
+                awaited = unsafe libmariadb.mysql_real_connect_cont(&result, pointer, wait(for: awaited))
+            }
+            return unsafe result != nil
+        }
+    }
+
+    /// Waits for what the library needs, and returns what has happened. Only the TCP connect has to wait until it can write.
+    private func wait(for awaited: Int32) -> Int32 {
+        let isConnecting = awaited & MYSQL_WAIT_WRITE != 0
+        var entry = pollfd(
+            fd: unsafe libmariadb.mysql_get_socket(pointer), events: Int16(isConnecting ? POLLOUT : POLLIN), revents: 0)
+        let timeout = isConnecting ? tcpConnectTimeout : Int32(SQLTable.timeoutSeconds) * 1_000
+        hasTimedOut = unsafe poll(&entry, 1, timeout) == 0
+        return hasTimedOut ? MYSQL_WAIT_TIMEOUT : awaited & ~MYSQL_WAIT_TIMEOUT
     }
 
     private func setOptions(for address: NodeAddress, name: String, blocks: Bool) {

@@ -83,6 +83,8 @@ internal import RedlockIO
 // MARK: - Opening
 
 extension PostgreSQLConnection {
+    var resolvedAt: Int64? { handle?.resolvedAt }
+
     func open() {
         connector.dial(address) { [self] outcome in
             switch outcome {

@@ -7,6 +7,8 @@ internal import RedlockCore
 /// An open connection of libpq. It is closed with its last reference.
 @safe final class PostgreSQLHandle {
     let pointer: OpaquePointer
+    /// A handle is made right after the name lookup.
+    let resolvedAt = BootClock.nanoseconds
 
     private init(_ pointer: OpaquePointer) { unsafe self.pointer = unsafe pointer }
 
@@ -59,11 +61,13 @@ internal import RedlockCore
             guard step != PGRES_POLLING_FAILED, unsafe libpq.PQstatus(pointer) != CONNECTION_BAD else {
                 throw PostgreSQLMessage.outage(unsafe String(cString: libpq.PQerrorMessage(pointer)!))
             }
-            guard handle.wait(for: step == PGRES_POLLING_READING ? POLLIN : POLLOUT, timeout: timeout) else {
+            let limit = unsafe libpq.PQstatus(pointer) == CONNECTION_STARTED ? min(timeout, tcpConnectTimeout) : timeout
+            guard handle.wait(for: step == PGRES_POLLING_READING ? POLLIN : POLLOUT, timeout: limit) else {
                 throw timedOut
             }
             step = unsafe libpq.PQconnectPoll(pointer)
         }
+        KeepAlive.enable(on: unsafe libpq.PQsocket(pointer))
         return handle
     }
 
@@ -94,19 +98,5 @@ internal import RedlockCore
         ]
         return parameters.compactMap { name, value in value.map { (name, $0) } } + address.libpqOptions.map { ($0, $1) }
     }
-}
-
-/// Passes strings as C has them: an array of pointers, with a null at the end.
-private func withCStrings<Result>(
-    _ strings: [String], _ body: (UnsafePointer<UnsafePointer<CChar>?>) -> Result
-) -> Result {
-    let copies = unsafe strings.map { text in
-        let copy = UnsafeMutableBufferPointer<CChar>.allocate(capacity: text.utf8.count + 1)
-        _ = unsafe copy.initialize(from: text.utf8CString)
-        return unsafe copy
-    }
-    defer { unsafe copies.forEach { unsafe $0.deallocate() } }
-    let pointers = unsafe copies.map { unsafe UnsafePointer($0.baseAddress) } + [nil]
-    return unsafe pointers.withUnsafeBufferPointer { unsafe body($0.baseAddress!) }
 }
 #endif

@@ -150,6 +150,15 @@ struct ComposeTests {
         await redlock.shutdown()
     }
 
+    @Test("a rolling restart with one node down stops neither requests nor a job")
+    func rollingRestart() async throws {
+        try await RollingRestart(
+            urls: cluster.urls,
+            stop: { try await cluster.compose("stop", $0 + 1...$0 + 1, ["--timeout", "1"]) },
+            start: { try await cluster.compose("start", $0 + 1...$0 + 1) }
+        ).run()
+    }
+
     @Test("the lock survives a disconnected minority; with a disconnected majority the holder gets a loss")
     func disconnect() async throws {
         let redlock = try redlock(nodeTimeout: .milliseconds(500))

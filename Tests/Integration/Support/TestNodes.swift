@@ -1,4 +1,5 @@
 import Redlock
+import RedlockHost
 import RedlockServers
 import RedlockTestSupport
 import RedlockTesting
@@ -84,6 +85,16 @@ protocol StoreServer: LocalServer, TestNode {
     func transactionCount() throws -> Int64?
     /// Sets the lower bound for the fencing tokens of locks that have none.
     func setLowWaterMark(to number: Int64)
+}
+
+extension StoreServer {
+    /// Runs `redlock init`, so that the server grants at once with the quarantine on.
+    @discardableResult
+    func declaredEmpty(urlOptions: String = "") async throws -> Self {
+        let outcome = try await Programs.run([Programs.redlock, "init", "--node", url + urlOptions])
+        try #require(outcome.status == .exited(0), "\(outcome.lines)")
+        return self
+    }
 }
 
 /// Why a server sets no key.

@@ -1,4 +1,5 @@
 import RedlockHost
+import RedlockIO
 import RedlockPlatform
 import Testing
 
@@ -12,6 +13,22 @@ struct PlatformTests {
             #expect((fcntl(descriptor, F_GETFL) & O_NONBLOCK == 0) == blocks)
             close(descriptor)
         }
+    }
+
+    @Test("probes an idle TCP connection after 15 s, and ends it after three probes that are 5 s apart")
+    func keepAlive() throws {
+        // The connect does not block, so the socket exists although no server listens.
+        let addresses = try SocketAddress.resolve(host: "127.0.0.1", port: 1, numeric: true).get()
+        let descriptor = try addresses[0].connectedSocket().get()
+        defer { close(descriptor) }
+        func option(_ name: Int32, level: Int32 = Int32(IPPROTO_TCP)) -> Int32 {
+            var value: Int32 = 0
+            var size = socklen_t(MemoryLayout<Int32>.size)
+            _ = unsafe getsockopt(descriptor, level, name, &value, &size)
+            return value
+        }
+        #expect(option(SO_KEEPALIVE, level: SOL_SOCKET) != 0)
+        #expect([TCP_KEEPIDLE, TCP_KEEPINTVL, TCP_KEEPCNT].map { option($0) } == [15, 5, 3])
     }
 
     /// The files below a folder that contain Swift.

@@ -19,6 +19,8 @@ struct SQLLinkTests {
             self.handler = handler
         }
 
+        var resolvedAt: Int64?
+
         func open() { handler(.opened) }
 
         func run(_ statements: [SQLStatement]) {

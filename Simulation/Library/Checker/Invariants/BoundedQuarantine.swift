@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// A node is quarantined only for a reason, and processes that start after the faults share one quarantine.
+/// A node is suspected only for a reason, and processes that start after the faults share one quarantine.
 struct BoundedQuarantine: Monitor {
     /// When a client first connected to each node after the last fault.
     private var metAt: [Int: Int64] = [:]
@@ -12,11 +12,11 @@ struct BoundedQuarantine: Monitor {
             if run.isQuiet(client, node: node, since: run.now - run.options.releaseGrace) { metAt[node] = run.now }
         case .after(.suspected(let client, let node)):
             findings.expect(
-                run.mayBeDistrusted(node, by: client) || run.nodes[node].dataLoss != nil, .recovery,
-                else: "\(client: client) quarantined \(node: node), and nothing had happened to its clock or its keys")
+                run.mayExpireEarly(node, for: client) || run.nodes[node].dataLoss != nil, .recovery,
+                else: "\(client: client) warned of \(node: node), and nothing had happened to its clock or its keys")
         case .after(.toldOfQuarantine(let client, let node, let end)):
             guard run.anyFault.active == 0, let start = metAt[node], run.clients[client].beganAt > start,
-                !run.mayBeDistrusted(node, by: client)
+                !run.mayHaveJumped(node, for: client)
             else { return }
             // A client that was still on a deposed primary knows of later locks, and starts the quarantine anew.
             findings.expect(
@@ -30,8 +30,13 @@ struct BoundedQuarantine: Monitor {
 }
 
 extension RunState {
+    /// Whether the client can have seen the node's clock gain more than 3 s, at any time in the run.
+    func mayHaveJumped(_ node: Int, for client: Int) -> Bool {
+        max(ratesDifferedAt, clients[client].stoppedUntil) >= 0 || nodes[node].clockGain(since: 0) > 3 * Format.second
+    }
+
     /// Whether the node's clock can have gained on the client's, or a key has vanished from it, at any time in the run.
-    func mayBeDistrusted(_ node: Int, by client: Int) -> Bool {
+    func mayExpireEarly(_ node: Int, for client: Int) -> Bool {
         max(ratesDifferedAt, clients[client].stoppedUntil, nodes[node].unseenLossAt) >= 0
             || nodes[node].clockGain(since: 0) > 0 || !options.toleratesAmnesia && nodes[node].dataLoss != nil
     }

@@ -28,7 +28,7 @@ struct Deadlines: Monitor {
 
     /// The wait of a request stands still for one reconnect and one quarantine.
     private func longestInterruption(in run: RunState) -> Int64 {
-        run.options.connectTimeout
+        run.options.longestDial
             + (run.anyFault.last >= 0 || !run.clockRatesAgree ? run.options.longestQuarantine : 0)
     }
 
@@ -40,9 +40,9 @@ struct Deadlines: Monitor {
         guard dueAt < run.now, client.faults.isQuiet(since: dueAt) else { return }
         // The first attempt of a process waits for its connections, by a clock that may have been stopped.
         var bound =
-            max((client.beganOnClock - deadline).count + options.connectTimeout, 0) + longestInterruption(in: run)
+            max((client.beganOnClock - deadline).count + options.longestDial, 0) + longestInterruption(in: run)
         // Votes wait for a confirmation that is under way, and for another if that one took too long to count.
-        if options.toleratesAmnesia, run.anyFault.last >= 0 { bound += 2 * options.connectTimeout }
+        if options.toleratesAmnesia, run.anyFault.last >= 0 { bound += 2 * options.longestDial }
         // Split votes are repeated after the deadline. Each attempt may wait for capacity, and is followed by a pause. An earlier
         // caller of the same process may be in such a pause already.
         let lateAttempts = run.attempts.reversed().prefix { $0.start >= dueAt }.count { $0.client == caller.client }

@@ -82,7 +82,7 @@ struct Liveness: Monitor {
     /// Until when it may be useless for the client to ask the node. Faults can hide a jump of a clock until they end.
     private func quarantineEnd(of node: Int, for client: Int, in run: RunState) -> Int64 {
         let end = run[client: client, node: node].mayWaitUntil
-        guard run.mayBeDistrusted(node, by: client) else { return end }
+        guard run.mayHaveJumped(node, for: client) else { return end }
         return max(end, run.anyFault.last + run.options.reconnectBound + 4 * max(run.options.ttl, run.options.recovery))
     }
 }

@@ -47,8 +47,7 @@ struct LossNotice: Monitor {
     private func isKnownToLackKey(_ node: Int, of lease: ObservedLease, in run: RunState) -> Bool {
         guard run.promises[lease.attempt, on: node].madeAt < Clock.never else { return true }
         let link = run[client: lease.client, node: node]
-        guard !run.hasKey(of: lease.attempt, on: node, at: run.now), link.unanswered == 0,
-            run.options.toleratesAmnesia || run.nodes[node].beganAt <= lease.start
+        guard !run.hasKey(of: lease.attempt, on: node, at: run.now), link.unanswered == 0
         else { return false }
         func isHealthy(since time: Int64) -> Bool {
             link.readyAt <= time && link.quarantinedUntil < run.clients[lease.client].time(at: time)

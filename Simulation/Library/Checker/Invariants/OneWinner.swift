@@ -9,7 +9,13 @@ struct OneWinner: Monitor {
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
         switch event {
-        case .after(.granted(_, let resource, _, _, _, _)): losers[resource] = nil
+        case .after(.granted(let index, let resource, _, _, _, _)):
+            let winner = run.callers[index]
+            let hadRace = run.competitors(of: winner).contains {
+                abs($0.askedAt - winner.askedAt) < run.options.roundTrip
+            }
+            if hadRace { findings.countCheck(.winner) }
+            losers[resource] = nil
         case .after(.released(let caller)), .after(.refused(let caller, _, wasOutvoted: false, _)):
             leave(run.callers[caller].resource, at: run.now)
         case .after(.refused(let index, _, wasOutvoted: true, _)):

@@ -1,7 +1,7 @@
 import RedlockCore
 
-/// A node that may have lost locks grants nothing for the quarantine. During its recovery, its grant counts only if all nodes grant. No
-/// attempt outlasts the quarantine.
+/// A node that may have lost locks grants nothing for the quarantine. During its recovery, its grant counts only if no node has
+/// a ``Veto``, and for a job only if all nodes grant. No attempt outlasts the quarantine.
 ///
 /// Every grant is checked, whether or not another client holds the lock, and no fault can excuse a violation.
 struct QuarantineRule: Monitor {
@@ -24,8 +24,10 @@ struct QuarantineRule: Monitor {
         let trusted = voters(.trusted)
         let doubtful = voters(.recovering).union(voters(.quarantined))
         guard !doubtful.isEmpty else { return }
+        let counted = trusted.union(voters(.recovering))
+        let isEnough = run.options.runsJobs(lease.client) ? counted == client.nodes : client.isQuorum(counted)
         findings.expect(
-            client.isQuorum(trusted) || trusted.union(voters(.recovering)) == client.nodes, .quarantine,
+            client.isQuorum(trusted) || isEnough, .quarantine,
             else: "\(lease.holder) was granted \(lease.lock) by \(trusted.count) trusted, \(voters(.recovering).count) "
                 + "recovering and \(voters(.quarantined).count) quarantined nodes of \(client.nodes.count)")
     }

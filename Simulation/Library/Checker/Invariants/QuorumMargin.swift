@@ -45,8 +45,8 @@ struct QuorumMargin: Monitor {
         let moment = min(run.now, lease.end - 1)
         guard moment >= lease.grantedAt, lease.attempt >= 0 else { return }
         // Clients differ only in their quarantines.
-        let competitors = run.nodes.contains { $0.dataLoss != nil } ? contenders : [lease.client]
-        for competitor in competitors {
+        let others = run.nodes.contains { $0.dataLoss != nil } ? contenders.filter { $0 != lease.client } : []
+        for competitor in others.isEmpty ? [lease.client] : others {
             let free = run.freeNodes(despite: lease, for: competitor, at: moment)
             check(lease, free: free, for: competitor, at: moment, in: run, findings: &findings)
         }

@@ -37,7 +37,7 @@ struct Retention: Monitor {
         return run.options.toleratesAmnesia && lease.request.renews && lease.request.maximumHold == nil
             && !client.isShuttingDown
             && client.nodes.allSatisfy {
-                run.nodes[$0].staleKeyAt < since && !run.mayBeDistrusted($0, by: lease.client)
+                run.nodes[$0].staleKeyAt < since && !run.mayExpireEarly($0, for: lease.client)
             }
             && run.faults.allSatisfy {
                 $0.at > run.now || $0.end < since || [.nodeKill, .nodeFailover].contains($0.kind)

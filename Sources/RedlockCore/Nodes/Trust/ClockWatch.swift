@@ -1,40 +1,28 @@
-/// Compares the wall clock of one node with the client's clock. If it gains more than is allowed, it was set forward or
-/// runs too fast, and the node's keys end early.
+/// Compares the wall clock of one node with the client's clock.
 ///
-/// A sample is what the node's clock read at some moment between sending the question and getting the answer. The clock
-/// offset is how far that clock is ahead of ours, less the gain that is allowed since our origin. A sample gives two
-/// bounds for it. While the clock keeps to the allowance, the offset never rises. So the lowest offset is kept: gains
-/// by steps, or by a rate that is a little too high, then add up, however often the clock is sampled.
+/// A node expires keys by its wall clock, so they end early if that clock is set forward or runs too fast. The rule: *when a node's clock
+/// gains, holders renew at once, and renewals always count. A client that sees a gain of more than 3 s between two readings applies the
+/// ordinary quarantine to its own attempts.* A renewal that finds the key shows that no other client has had it, and sets its expiry by
+/// the corrected clock.
+///
+/// For example, a clock gains 0.5 s: the holder renews within a second, and no request notices. A clock gains 40 s: its keys are gone, and
+/// the holder learns that within a second, while the clients that saw the jump apply their quarantine.
+/// The holder does not reclaim, because a new process has not
+/// seen the jump and may have had the lock. The node record does not store the jump, because the client's own clock may be the wrong one.
 struct ClockWatch: Sendable {
-    /// The shortest time between two samples, except before renewals.
+    /// The shortest time between two samples.
     static let interval = Nanoseconds.seconds(1)
 
-    /// Lower and upper bound of the clock offset.
-    private struct Bounds {
-        var least: Int64
-        var most: Int64
-
-        func lowered(to other: Bounds) -> Bounds {
-            Bounds(least: min(least, other.least), most: min(most, other.most))
-        }
-    }
-
-    /// The lowest offset so far.
-    private var lowest: Bounds?
-    /// When the offset was last found to have risen, and the lowest offset since then. Keys that are set from then on
-    /// compare with that.
-    private var rise: (at: Instant, lowest: Bounds)?
-    private(set) var lastSample: Instant?
+    /// The lowest upper bound of ``lead(of:at:policy:)`` since the last gain. So small gains add up, however often the clock is sampled.
+    private var lowestLead: Int64?
+    /// When the next sample may be sent.
+    private(set) var due = Instant.distantPast
     /// The best guess of the node's clock minus ours; nil before the first answer. Only the order in the wait queues depends on it.
     private(set) var offset: Nanoseconds?
     /// When the node last answered a sample, with a time or an error.
     var answeredAt = Instant.distantPast
 
-    var due: Instant { lastSample.map { $0 + Self.interval } ?? Instant.distantPast }
-
-    mutating func recordSampleSent(at now: Instant) {
-        lastSample = now
-    }
+    mutating func recordSampleSent(at now: Instant) { due = now + Self.interval }
 
     /// Moves the guess into the bounds of a sample. So a sample that was read late does not spoil it.
     mutating func estimate(wall: Nanoseconds, sentAt: Instant, at now: Instant) {
@@ -45,89 +33,26 @@ struct ClockWatch: Sendable {
         offset = Nanoseconds(min(max(guess, least), most))
     }
 
-    struct Jump: Hashable, Sendable {
-        var by: Nanoseconds
-        /// How long keys that were set before the jump may end too early.
-        var lasting: Nanoseconds
-    }
-
-    /// Takes a sample; nil if the clock has kept to the allowance.
-    mutating func detectJump(wall: Nanoseconds, sentAt: Instant, at context: borrowing Context) -> Jump? {
-        let now = context.now
-        let latest = Bounds(
-            least: adjustedOffset(wall, at: now, policy: context.policy),
-            most: adjustedOffset(wall, at: sentAt, policy: context.policy))
-        let recoveryTime = context.policy.times.recovery
-        // All keys from before the last rise are over.
-        if let rise, rise.at + recoveryTime <= now {
-            lowest = rise.lowest
-            self.rise = nil
-        }
-        guard let kept = lowest else {
-            lowest = latest
+    /// Takes a reading that the node made between `sentAt` and now. Returns the least that its clock has gained beyond the allowed drift;
+    /// nil if it may have gained nothing. Each gain is returned once.
+    mutating func detectGain(wall: Nanoseconds, sentAt: Instant, at context: borrowing Context) -> Nanoseconds? {
+        let least = Self.lead(of: wall, at: context.now, policy: context.policy)
+        let most = Self.lead(of: wall, at: sentAt, policy: context.policy)
+        let before = lowestLead ?? most
+        let gain = Nanoseconds(least - before)
+        guard gain > context.policy.drift(of: .zero) else {
+            lowestLead = min(before, most)
             return nil
         }
-        lowest = kept.lowered(to: latest)
-        let gained = Nanoseconds(latest.least - kept.most)
-        let lasting = Rules.clockQuarantine(
-            gainedAtLeast: gained, atMost: Nanoseconds(latest.most - kept.least),
-            partsPerMillion: context.parameters.driftPartsPerMillion, recovery: recoveryTime)
-        guard let lasting else {
-            rise = nil
-            return nil
-        }
-        let rise = updatedRise(with: latest, at: context)
-        self.rise = rise
-        return Jump(by: gained, lasting: min(lasting, rise.at + recoveryTime - now))
+        lowestLead = most
+        return gain
     }
 
-    /// The samples after a jump show the same jump. The offset has risen again only if a sample is higher than those.
-    private func updatedRise(with latest: Bounds, at context: borrowing Context) -> (at: Instant, lowest: Bounds) {
-        guard let rise, latest.least - rise.lowest.most <= context.policy.drift(of: .zero).count else {
-            return (context.now, latest)
-        }
-        return (rise.at, rise.lowest.lowered(to: latest))
-    }
-
-    private func adjustedOffset(_ wall: Nanoseconds, at instant: Instant, policy: Policy) -> Int64 {
-        wall.count - instant.nanoseconds - gain(instant.nanoseconds, policy: policy)
-    }
-
-    /// How much a clock may gain in this many nanoseconds.
-    private func gain(_ time: Int64, policy: Policy) -> Int64 {
-        let (millions, rest) = time.quotientAndRemainder(dividingBy: 1_000_000)
+    /// How far the node's clock is ahead of ours, less all gain that the drift allows. It never rises while the clock keeps to the drift.
+    private static func lead(of wall: Nanoseconds, at instant: Instant, policy: Policy) -> Int64 {
+        let (millions, rest) = instant.nanoseconds.quotientAndRemainder(dividingBy: 1_000_000)
         let rate = Rules.clockGain(partsPerMillion: policy.parameters.driftPartsPerMillion)
-        return millions * rate + rest * rate / 1_000_000
-    }
-}
-
-// MARK: - What follows for the node
-
-extension NodeTrust {
-    /// Compares the node's clock with the client's, and quarantines the node if its clock jumped. Returns that quarantine.
-    mutating func compareClock(_ answer: Answer, sentAt: Instant, into batch: inout Batch) -> Quarantine? {
-        // A failing server may answer every command with another kind of error for a time.
-        if case .failed(let error) = answer, error.kind == .denied || error.kind == .invalid {
-            warn(.clock, report: .unverified(node: node, error.text), into: &batch)
-        }
-        clock.answeredAt = batch.now
-        guard case .clock(let wall) = answer else { return nil }
-        clock.estimate(wall: wall, sentAt: sentAt, at: batch.now)
-        guard batch.context.parameters.watchesClocks,
-            let jump = clock.detectJump(wall: wall, sentAt: sentAt, at: batch.context)
-        else { return nil }
-        var quarantine = Quarantine(.clockJumped(by: jump.by), since: batch.now, until: batch.now + jump.lasting)
-        var isNew = true
-        // The samples after a jump show the same jump again.
-        if let known = distrust, batch.now < known.until, case .clockJumped(let by) = known.reason {
-            quarantine.since = known.since
-            quarantine.reason = .clockJumped(by: max(by, jump.by))
-            isNew = false
-        }
-        if distrust(quarantine, at: batch.now), isNew {
-            batch.report(.quarantined(node: node, quarantine))
-        }
-        return quarantine
+        return wall.count - instant.nanoseconds - (millions * rate + rest * rate / 1_000_000)
     }
 }
 
@@ -136,26 +61,5 @@ extension Rules {
     /// that is valid for 99 % of the TTL tolerates a clock that does 100 % in that time.
     package static func clockGain(partsPerMillion: Int64) -> Int64 {
         (partsPerMillion * 1_000_000 + 999_999 - partsPerMillion) / (1_000_000 - partsPerMillion)
-    }
-
-    /// How long a node is quarantined whose wall clock gained this much on ours beyond the allowed rate; nil if the gain is
-    /// within the allowance.
-    ///
-    /// A key has a margin: the gain that is allowed until its expiry, and has not happened yet. So
-    /// only keys with little time left can end too early. A small step quarantines the node for a short time, and longer locks
-    /// are in no danger.
-    ///
-    /// With the TTL L, the time left R, the drift f, the allowed gain g = f / (1 − f), and the gain beyond that, E: the
-    /// lease is in danger if f·L + 2 ms < E + g·(L − R), which is R < (E − 2 ms) / g + f·L.
-    package static func clockQuarantine(
-        gainedAtLeast least: Nanoseconds, atMost most: Nanoseconds, partsPerMillion: Int64, recovery: Nanoseconds
-    ) -> Nanoseconds? {
-        let granularity = drift(of: .zero, partsPerMillion: partsPerMillion)
-        guard least > granularity else { return nil }
-        let beyond = most - granularity
-        let driftOfLongest = drift(of: recovery, partsPerMillion: partsPerMillion)
-        guard beyond < driftOfLongest - granularity else { return recovery }
-        let length = beyond * 1_000 / clockGain(partsPerMillion: partsPerMillion) * 1_000 + driftOfLongest
-        return min(length, recovery)
     }
 }

@@ -8,7 +8,7 @@
 /// rarely, to find an address that was moved to an unrelated server, and a dial that fails costs nothing.
 struct Confirmation: Sendable {
     /// The dial that is under way.
-    private(set) var dial: (connection: ConnectionID, since: Instant)?
+    private(set) var dial: (connection: ConnectionID, since: Instant, deadline: Instant)?
     /// The start of the last dial that reached the server, and of the last one that ended in any way.
     private(set) var reachedAt = Instant.distantPast
     private var triedAt = Instant.distantPast
@@ -29,17 +29,21 @@ struct Confirmation: Sendable {
     }
 
     /// When to dial. Without evidence, half of the holder's time to react is left for reconnecting and reclaiming.
-    func due(_ policy: Policy) -> Instant {
+    ///
+    /// - Parameter isStalled: Whether the open connection may be dead, as after a NAT has dropped it. A new one that answers shows that.
+    func due(isStalled: Bool, policy: Policy) -> Instant {
         guard dial == nil else { return .distantFuture }
+        let earliest = triedAt + policy.times.reaction / 6
+        guard !isStalled else { return earliest }
         guard !hasEvidence else { return triedAt + Limits.dialIntervalWithEvidence }
-        return max(reachedAt + policy.times.reaction / 2, triedAt + policy.times.reaction / 6)
+        return max(reachedAt + policy.times.reaction / 2, earliest)
     }
 
-    func timeout(_ policy: Policy) -> Instant {
-        dial.map { $0.since + policy.parameters.connectTimeout } ?? .distantFuture
-    }
+    var timeout: Instant { dial?.deadline ?? .distantFuture }
 
-    mutating func beginDial(_ connection: ConnectionID, at now: Instant) { dial = (connection, now) }
+    mutating func beginDial(_ connection: ConnectionID, at now: Instant, timeout: Nanoseconds) {
+        dial = (connection, now, now + timeout)
+    }
 
     /// Returns when the dial began; nil if none was under way.
     mutating func endDial() -> Instant? {

@@ -4,13 +4,13 @@
 ///
 /// 1. *A node that may have lost locks grants nothing for the quarantine, and holders reclaim their keys meanwhile* (Reclaim.swift).
 ///    NFS recovers its locks this way (RFC 7530, section 9.6.2).
-/// 2. *Until the recovery time has passed, its grant counts only if all nodes grant* (``GrantQuorum``). So one surviving key protects
-///    a holder that could not reclaim.
+/// 2. *Until the recovery time has passed, its grant counts only if all nodes that answer grant; a job needs all nodes*
+///    (``GrantQuorum``). So one surviving key protects a holder that could not reclaim.
 /// 3. *No attempt outlasts the quarantine* (Validity.swift). So a grant that a node has forgotten is not counted after the node has
 ///    given the key to another client.
 ///
-/// A second holder remains possible if all nodes lack a holder's key when the quarantine ends, or a quorum does when the recovery
-/// ends. A quarantine that covers the TTL rules out both.
+/// A second holder remains possible if all nodes that answer lack a holder's key when the quarantine ends, or a quorum does when the
+/// recovery ends. A quarantine that covers the TTL rules out both.
 ///
 /// All times count from when the first client notices the loss and stores that in the ``NodeRecord``. A server's uptime would not
 /// do, because a server can run for long before its address leads to it, or before it accepts the writes of a reclaim. A loss
@@ -108,7 +108,6 @@ struct NodeMemory: Sendable {
     }
 
     private mutating func noticeLoss(_ cause: NodeRecord.Cause, askedAt: Instant, at context: borrowing Context) {
-        guard cause != .declaredEmpty else { return }
         loss = loss.followed(by: cause, at: context.now, policy: context.policy)
         sharedLoss = DataLoss(cause: cause, noticedAt: askedAt)
     }
@@ -127,10 +126,7 @@ extension NodeFacts {
     ///
     /// - Parameter wasKnown: Whether this client has used the node before.
     fileprivate func causeOfLoss(wasKnown: Bool, policy: Policy) -> NodeRecord.Cause {
-        guard let record else {
-            if wasKnown { return .lostData }
-            return isDurable ? .declaredEmpty : .firstUse
-        }
+        guard let record else { return wasKnown ? .lostData : .firstUse }
         guard let earlier = NodeRecord(record) else { return .restored }
         let isRecovering = clock.map { $0 < earlier.noticedAt + policy.times.recovery } == true
         return isRecovering ? max(earlier.cause, .lostData) : .lostData

@@ -1,8 +1,7 @@
 /// Which commands a node is sent while it may have lost locks, and which of its answers count.
 ///
-/// A node's grant may not count for three reasons. In the quarantine of ``NodeMemory`` it has lost keys once, and keeps them well
-/// since: its renewals count. If it is distrusted, because its clock jumped or a key vanished, it may lose keys again: no renewal
-/// counts either. If it is an ``Alias`` of another node, nothing counts.
+/// A node grants no new lock in the quarantine that follows a loss of data (``NodeMemory``) or a jump of its clock (``ClockWatch``). Its
+/// renewals always count, unless it is an ``Alias`` of another node.
 struct NodeTrust: Sendable {
     /// Its index in the list.
     let node: Int
@@ -14,18 +13,14 @@ struct NodeTrust: Sendable {
     var names = ServerNames()
     /// The node that has this server's vote, if it is another node.
     var alias: Alias?
-    /// The last time of distrust. It may be over.
-    private(set) var distrust: Quarantine?
-    /// The end of the quarantine for requests, and of the distrust; nil once that was reported.
+    /// The last jump of its clock that began a quarantine.
+    private var clockJump = (gain: Nanoseconds.zero, seenAt: Instant.distantPast)
+    /// The end of the quarantine for requests; nil once that was reported.
     private var quarantineEnd: Instant?
     private var warnings: Set<Warning> = []
+    private var earlyExpiryReportedAt = Instant.distantPast
 
     init(node: Int) { self.node = node }
-
-    func isQuarantined(at now: Instant) -> Bool { quarantineEnd.map { now < $0 } == true }
-
-    /// Whether at least its votes on renewals count.
-    var countsRenewals: Bool { alias == nil && (quarantineEnd == nil || quarantineEnd != distrust?.until) }
 
     /// Whether the present server was seen with a replica.
     var hasReplicas: Bool { confirmation.replicas.count > 0 && confirmation.replicas.seenAt >= memory.changeSeenAt }
@@ -41,7 +36,7 @@ struct NodeTrust: Sendable {
     /// When a quarantine, an alias or a confirmation runs out.
     @inline(__always)
     func deadline(_ policy: Policy) -> Instant {
-        min(confirmation.timeout(policy), min(alias?.until ?? .distantFuture, quarantineEnd ?? .distantFuture))
+        min(confirmation.timeout, min(alias?.until ?? .distantFuture, quarantineEnd ?? .distantFuture))
     }
 
     /// Returns true once for each quarantine.
@@ -53,62 +48,43 @@ struct NodeTrust: Sendable {
 
     /// Why the node grants no new lock at this instant; nil if it does.
     func quarantine(for workload: Workload, at instant: Instant, policy: Policy) -> Quarantine? {
-        var latest = memory.quarantine(for: workload, policy: policy)
-        if let distrust, distrust.until >= latest.until { latest = distrust }
+        let afterLoss = memory.quarantine(for: workload, policy: policy)
+        let afterJump = Quarantine(
+            .clockJumped(by: clockJump.gain), since: clockJump.seenAt,
+            until: clockJump.seenAt + policy.times.length(after: .lostData, for: workload))
+        let latest = afterJump.until > afterLoss.until ? afterJump : afterLoss
         return instant < latest.until ? latest : nil
     }
 
-    /// The end of its quarantine and distrust. A quarantine has no end while the node refuses writes.
+    /// The end of its quarantine, or the past. A quarantine has no end while the node refuses writes.
     @inline(__always)
     func grantsCountFrom(for workload: Workload, at context: borrowing Context) -> Instant {
         guard alias == nil else { return .distantFuture }
-        let end = max(memory.loss.quarantineEnd(for: workload, policy: context.policy), distrust?.until ?? .distantPast)
-        return context.now < end && memory.writeError != nil ? .distantFuture : end
+        guard let quarantine = quarantine(for: workload, at: context.now, policy: context.policy) else {
+            return .distantPast
+        }
+        return memory.writeError == nil ? quarantine.until : .distantFuture
     }
 
-    /// Distrusts the node, or distrusts it for longer; false if that changes nothing.
-    mutating func distrust(_ new: Quarantine, at now: Instant) -> Bool {
-        guard new.until > max(now, distrust?.until ?? now) else { return false }
-        distrust = new
-        quarantineEnd = max(new.until, quarantineEnd ?? now)
-        return true
-    }
-
-    /// Why the node's grant of this command would not count; nil if it would. Inlined, because a call would copy this value.
+    /// Why the node's grant of this command would not count, so that it is not sent; nil if it would. Inlined, because a call would copy
+    /// this value.
+    ///
+    /// A node that has lost its data gets no repair during the quarantine: the next renewal would count that key, although the node may
+    /// have forgotten its grant to another client.
     @inline(__always)
-    private func reasonNotToCount(_ content: PendingCommand.Content, sentAt: Instant, at now: Instant, policy: Policy)
-        -> Vote.Failure?
+    func reasonNotToCount(_ content: PendingCommand.Content, sentAt: Instant, at now: Instant, policy: Policy) -> Vote
+        .Failure?
     {
         if let alias { return .sameServer(as: alias.first) }
-        if sentAt < memory.loss.quarantineEnd(for: content.workload, policy: policy), !content.isRenewal {
-            if let error = memory.writeError { return .errorReply(error) }
-            return quarantine(for: content.workload, at: sentAt, policy: policy).map { .quarantined($0, at: now) }
-        }
-        guard let distrust, now < distrust.until else { return nil }
-        return .quarantined(distrust, at: now)
+        let hasLostData = sentAt < memory.loss.quarantineEnd(for: content.workload, policy: policy)
+        guard content.command.isAcquire || content.isOptionalRepair && hasLostData,
+            let quarantine = quarantine(for: content.workload, at: sentAt, policy: policy)
+        else { return nil }
+        return memory.writeError.map { .errorReply($0) } ?? .quarantined(quarantine, at: now)
     }
 
-    /// Why the node is not sent this command; nil if it is sent.
-    @inline(__always)
-    func reasonNotToSend(_ content: PendingCommand.Content, at now: Instant, policy: Policy) -> Vote.Failure? {
-        guard let failure = reasonNotToCount(content, sentAt: now, at: now, policy: policy) else { return nil }
-        return isSentUntrusted(content, at: now, policy: policy) ? nil : failure
-    }
-
-    /// Whether the node is sent the command although its grant would not count.
-    ///
-    /// Renewals are sent, because the holder has to know if its key is gone. Commands that grant nothing are always sent. A node that
-    /// lost only a key of ours is given it again, so that no other client gets it there. But a node that lost its data gets no
-    /// repair: the next renewal would count that key, although the node may have forgotten its grant to another client.
-    private func isSentUntrusted(_ content: PendingCommand.Content, at now: Instant, policy: Policy) -> Bool {
-        guard alias == nil else { return false }
-        if content.isRenewal || content.command.verb == nil { return true }
-        guard content.command.isRepair, case .keyGone = distrust?.reason else { return false }
-        return memory.loss.quarantineEnd(for: content.workload, policy: policy) <= now
-    }
-
-    /// What an answer counts as. An untrusted node grants nothing, whenever it was asked. Every node is believed if it says that a
-    /// key is gone.
+    /// What an answer counts as. A grant does not count if it was requested before the quarantine ended. Every node is believed
+    /// if it says that a key is gone.
     @inline(__always)
     func vote(for answer: Answer, to content: PendingCommand.Content, sentAt: Instant, at context: borrowing Context)
         -> Vote
@@ -153,11 +129,41 @@ struct NodeTrust: Sendable {
     private mutating func beginQuarantine(after before: NodeMemory, into batch: inout Batch) {
         // Another machine has another clock. The quarantine covers the keys that expire early because of the difference.
         if memory.seen?.incarnation != before.seen?.incarnation { clock = ClockWatch() }
-        guard let quarantine = quarantine(for: .request, at: batch.now, policy: batch.policy) else { return }
         let isWorse = memory.loss.cause > before.loss.cause
         let isNew = quarantineEnd == nil || memory.changeSeenAt != before.changeSeenAt || isWorse
+        announceQuarantine(isNew: isNew, into: &batch)
+    }
+
+    private mutating func announceQuarantine(isNew: Bool, into batch: inout Batch) {
+        guard let quarantine = quarantine(for: .request, at: batch.now, policy: batch.policy) else { return }
         if isNew { batch.report(.quarantined(node: node, quarantine)) }
         quarantineEnd = quarantine.until
+    }
+
+    /// Takes the answer to a sample of the node's clock. Returns what the clock has gained; nil if nothing.
+    mutating func compareClock(_ answer: Answer, sentAt: Instant, into batch: inout Batch) -> Nanoseconds? {
+        // A failing server may answer every command with another kind of error for a time.
+        if case .failed(let error) = answer, error.kind == .denied || error.kind == .invalid {
+            warn(.clock, report: .unverified(node: node, error.text), into: &batch)
+        }
+        clock.answeredAt = batch.now
+        guard case .clock(let wall) = answer else { return nil }
+        clock.estimate(wall: wall, sentAt: sentAt, at: batch.now)
+        guard batch.policy.parameters.watchesClocks,
+            let gain = clock.detectGain(wall: wall, sentAt: sentAt, at: batch.context)
+        else { return nil }
+        reportEarlyExpiry(.clockGained(node: node, by: gain), into: &batch)
+        guard gain > Limits.clockCorrection, batch.policy.parameters.quarantines else { return gain }
+        clockJump = (gain, batch.now)
+        announceQuarantine(isNew: true, into: &batch)
+        return gain
+    }
+
+    /// A clock that is being slewed gains at every reading, and an eviction takes many keys, so these reports have a limit.
+    mutating func reportEarlyExpiry(_ report: Report, into batch: inout Batch) {
+        guard earlyExpiryReportedAt + Limits.warningInterval <= batch.now else { return }
+        earlyExpiryReportedAt = batch.now
+        batch.report(report)
     }
 
     /// Takes the error with which the node has answered the command from ``observe(_:isHandshake:askedAt:into:)``.

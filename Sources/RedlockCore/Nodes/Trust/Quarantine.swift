@@ -3,12 +3,10 @@ package struct Quarantine: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
         /// At ``Quarantine/since`` a client noticed that it may have lost its data.
         case dataLoss(NodeRecord.Cause)
-        /// The quarantine for that loss is over, but its grant counts only if all nodes grant.
+        /// The quarantine for that loss is over, but its grant to a job counts only if all nodes grant.
         case recovering
         /// At ``Quarantine/since`` its wall clock was found to have gained this much on ours, so keys ended early.
         case clockJumped(by: Nanoseconds)
-        /// At ``Quarantine/since`` a key of this client was gone this long before its time, while another node had it.
-        case keyGone(early: Nanoseconds)
     }
 
     package var reason: Reason

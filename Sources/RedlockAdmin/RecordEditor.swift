@@ -1,11 +1,10 @@
 import Redlock
-import RedlockCommandSupport
-import RedlockCore
-import RedlockIO
-import RedlockRedis
+package import RedlockCore
+package import RedlockIO
+package import RedlockRedis
 
 /// Reads and replaces the ``NodeRecord`` of one node of any store, for an operator. It blocks.
-final class RecordEditor {
+package final class RecordEditor {
     struct Failure: Error, CustomStringConvertible {
         let description: String
     }
@@ -13,11 +12,11 @@ final class RecordEditor {
     /// How long a node may take for each step.
     private static let timeout = Nanoseconds.seconds(10)
 
-    let facts: NodeFacts
+    package let facts: NodeFacts
     private let link: BlockingLink
 
     /// Connects, and reads the record.
-    init(_ address: NodeAddress, keys: KeySpace, for purpose: RedisLinks.Purpose) throws {
+    package init(_ address: NodeAddress, keys: KeySpace, for purpose: RedisLinks.Purpose) throws {
         let link = try BlockingLink {
             StoreLinks.make(to: [address], loop: $0, identity: .anonymous, keys: keys, for: purpose)
         }
@@ -41,7 +40,7 @@ final class RecordEditor {
     deinit { link.end() }
 
     /// An editor for each record of the node. On a cluster, every partition has one.
-    static func all(of address: NodeAddress, keySpaces: [KeySpace], for purpose: RedisLinks.Purpose) throws
+    package static func all(of address: NodeAddress, keySpaces: [KeySpace], for purpose: RedisLinks.Purpose) throws
         -> [RecordEditor]
     {
         let first = try RecordEditor(address, keys: keySpaces[0], for: purpose)
@@ -52,7 +51,7 @@ final class RecordEditor {
     }
 
     /// Stores a record without a quarantine, unless a client has changed the old one meanwhile.
-    func declareEmpty() throws {
+    package func declareEmpty() throws {
         let record = NodeRecord(incarnation: facts.incarnation, id: .random(in: 0 ... .max), cause: .declaredEmpty)
         link.send([Command(record: record.description, insteadOf: facts.record)])
         switch try Self.nextEvent(of: link) {
@@ -72,17 +71,5 @@ final class RecordEditor {
             return event
         }
         throw Failure(description: "it did not answer within \(timeout.secondsRoundedUp) s")
-    }
-}
-
-extension NodeAddress {
-    /// Does something with this node. Prints the error and returns nil if it fails.
-    func reportingFailure<Value>(_ body: () throws -> Value) -> Value? {
-        do {
-            return try body()
-        } catch {
-            Console.complain("redlock: \(self): \(error)")
-            return nil
-        }
     }
 }

@@ -1,0 +1,39 @@
+import RedlockCommandSupport
+import RedlockSimulation
+
+/// `cost`: the protections must not turn everyday faults into outages.
+enum CostCommand {
+    static let subcommand = Subcommand(
+        "cost", summary: "compares everyday faults with and without the protections",
+        options: [
+            .init("stories", value: .text("N"), help: "number of random fault stories (200)"),
+            .init("seed", value: .text("N"), help: "seed of the first story (1)"), .jobs,
+        ],
+        notes: """
+            A story is worse with the protections if requests pause for over 5 s longer, a
+            safe leader is stopped, or two clients hold the lock. At most 1 % may be worse.
+            """,
+        run: { try await run($0).rawValue })
+
+    private static func run(_ arguments: Arguments) async throws -> ExitCode {
+        let first = try arguments.number("seed", 0...1_000_000_000, otherwise: 1)
+        let stories = try await Parallel.run(
+            count: arguments.number("stories", 1...10_000, otherwise: 200), of: "stories",
+            jobs: RedlockSim.jobs(arguments), start: [[FaultStory.Comparison]](),
+            work: { number, stories in
+                stories.append(try FaultStory(seed: UInt64(first + number)).compare())
+                return true
+            },
+            add: { $0 += $1 })
+        func count(_ condition: (FaultStory.Comparison) -> Bool) -> Int {
+            stories.count { $0.contains(where: condition) }
+        }
+        let worse = count { $0.cost != nil }
+        Console.say(stories.joined().compactMap { run in run.cost.map { "\($0): \(run.command)" } }.sorted())
+        Console.say(
+            "\(worse) of \(stories.count) stories are worse with the protections. Two holders: in "
+                + "\(count { !$0.protected.overlaps.isEmpty }) with them, and in \(count { !$0.unprotected.overlaps.isEmpty }) without."
+        )
+        return worse * 100 > stories.count ? .liveness : .asExpected
+    }
+}

@@ -1,0 +1,62 @@
+import Testing
+
+@testable import RedlockCore
+
+/// Dials that take longer than the connect timeout of 2 s.
+struct SlowDialTests {
+    private func play(on stores: [Capabilities] = [.postgreSQL], script: (Script) -> Void) {
+        QuarantineTests.play(nodes: stores.count) {
+            $0.connectTimeout = .seconds(2)
+            $0.reconnectWait = .seconds(2)
+            $0.adapt(to: stores)
+        } script: {
+            script($0)
+        }
+    }
+
+    private func handshake(_ script: Script, lookupTime: Nanoseconds) -> Handshake? {
+        guard case .server(var facts) = script.handshake(of: 0) else { return nil }
+        facts.lookupTime = lookupTime
+        return .server(facts)
+    }
+
+    @Test("A dial gets 10 s on SQL, and the connect timeout on Redis and etcd, also in one list")
+    func timeouts() {
+        play(on: [.redis, .etcd, .postgreSQL, .mariaDB]) { script in
+            script.advance(by: .seconds(2))
+            #expect((0..<4).map(script.dials) == [2, 2, 1, 1])
+            script.advance(by: .milliseconds(7_999))
+            #expect((2..<4).map(script.dials) == [1, 1])
+            script.advance(by: .milliseconds(1))
+            #expect((2..<4).map(script.dials) == [2, 2])
+        }
+    }
+
+    @Test("A connection confirms its server from the end of the name lookup", arguments: [0, 5] as [Int64])
+    func lookupTime(seconds: Int64) {
+        play { script in
+            script.advance(by: .seconds(5))
+            script.connected(0, handshake(script, lookupTime: .seconds(seconds)))
+            let lock = script.acquire()
+            script.serve(0)
+            #expect(script.wasGranted(lock) == (seconds == 5))
+        }
+    }
+
+    @Test("A request without a wait survives a first dial, or a confirmation, of 5 s", arguments: [false, true])
+    func request(isConfirmation: Bool) {
+        play { script in
+            if isConfirmation { script.run(for: .seconds(30)) }
+            let lock = script.acquire()
+            for _ in 1...100 {
+                script.serve(0)
+                script.advance(by: .milliseconds(50))
+            }
+            #expect(script.news() == [])
+            let handshake = handshake(script, lookupTime: .seconds(5))
+            if isConfirmation { script.answerConfirmation(0, handshake) } else { script.connected(0, handshake) }
+            script.run(for: .seconds(1))
+            #expect(script.wasGranted(lock))
+        }
+    }
+}

@@ -1,0 +1,92 @@
+import Testing
+
+@testable import RedlockCore
+
+/// Which nodes can defeat an attempt whose majority depends on a recovering node.
+struct VetoTests {
+    /// Why node 2 gives no vote.
+    enum Absence: CaseIterable {
+        case unreachable, redialled, failing, silent, quarantined
+    }
+
+    /// Node 0 has lost its data 3 s ago, and node 1 has lost nothing. Node 2 is on its first dial.
+    private func play(script: (Script) -> Void) {
+        QuarantineTests.play(nodes: 3) { stage in
+            stage[server: 0].record = "node-0 1 first-use 1699999998000"
+            for node in 0...1 { stage.connected(node) }
+            script(stage)
+        }
+    }
+
+    /// Begins an attempt, which nodes 0 and 1 grant.
+    private func attempt(_ script: Script, workload: Workload = .request) -> LockID {
+        let lock = script.acquire(attempts: 1, workload: workload)
+        for node in 0...1 { script.serve(node) }
+        return lock
+    }
+
+    @Test(
+        "A request waits for a node that is responsive or on its first dial, and its refusal defeats the request",
+        arguments: [false, true], [false, true])
+    func veto(isFirstDial: Bool, refuses: Bool) {
+        play { script in
+            if !isFirstDial { script.connected(2) }
+            let lock = attempt(script)
+            script.advance(by: .milliseconds(isFirstDial ? 900 : 90))
+            #expect(script.news() == [])
+            if isFirstDial { script.connected(2) }
+            if refuses { script.refuse(2) } else { script.serve(2) }
+            #expect(refuses ? script.refusal(of: lock)?.reason == .heldByAnother : script.wasGranted(lock))
+        }
+    }
+
+    @Test(
+        "A node that gives no vote stops a job, but no request", arguments: Absence.allCases, [Workload.request, .job])
+    func noVeto(absence: Absence, workload: Workload) {
+        play { script in
+            if absence == .quarantined { script[server: 2].record = nil }
+            script.connected(2)
+            if absence == .unreachable || absence == .redialled { script.disconnect(2) }
+            if absence == .redialled { script.advance(by: Limits.firstReconnectDelay) }
+            let lock = attempt(script, workload: workload)
+            if absence == .failing { script.reply(2, .failed(.other, "OOM")) }
+            if absence == .silent { script.advance(by: .milliseconds(100)) }
+            #expect(script.wasGranted(lock) == (workload == .request))
+        }
+    }
+
+    @Test("A first dial that fails ends the veto, and the client has a quorum")
+    func failedFirstDial() {
+        play { script in
+            let lock = attempt(script)
+            script.disconnect(2, kind: .refused)
+            #expect(script.wasGranted(lock) && script.engine.health(at: script.now).hasQuorum)
+        }
+    }
+
+    @Test("A majority that does not depend on a recovering node wins at once", arguments: [Workload.request, .job])
+    func independentMajority(workload: Workload) {
+        play { script in
+            script.connected(2)
+            let lock = script.acquire(workload: workload)
+            for node in 1...2 { script.serve(node) }
+            #expect(script.wasGranted(lock))
+        }
+    }
+
+    @Test("A job is granted by all nodes, or by a majority 36 s after the loss")
+    func job() {
+        play { script in
+            let first = attempt(script, workload: .job)
+            script.run()
+            #expect(script.wasGranted(first))
+            script[server: 2].isReplica = true
+            script.disconnect(2)
+            let second = script.acquire("second", workload: .job)
+            script.run(for: .milliseconds(32_999))
+            #expect(!script.wasGranted(second))
+            script.run(for: .milliseconds(1))
+            #expect(script.wasGranted(second))
+        }
+    }
+}
