@@ -61,7 +61,7 @@ struct Hold: Sendable {
     private var autoRenew = false
     /// Whether the last renewal has failed.
     private(set) var isFailing = false
-    private var rounds: UInt32 = 0
+    private(set) var rounds: UInt32 = 0
 
     /// No lease.
     init() {}
