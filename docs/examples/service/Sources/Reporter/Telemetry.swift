@@ -32,7 +32,9 @@ struct Telemetry: Service {
         switch event.kind {
         case .lost, .runFailed: .error
         case .runSkipped: .warning
-        case .dropped, .atRisk, .nodeDisconnected, .nodeQuarantined, .nodeUnverified, .nodeEvicts, .nodeExpiresEarly, .sameServer: .warning
+        case .dropped, .atRisk, .nodeDisconnected, .nodeQuarantined, .nodeUnverified, .nodeEvicts, .nodeExpiresEarly,
+            .sameServer:
+            .warning
         case .nodeConnected, .nodeQuarantineEnded: .info
         default: .debug
         }
