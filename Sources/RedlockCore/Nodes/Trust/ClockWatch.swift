@@ -7,8 +7,8 @@
 ///
 /// For example, a clock gains 0.5 s: the holder renews within a second, and no request notices. A clock gains 40 s: its keys are gone, and
 /// the holder learns that within a second, while the clients that saw the jump apply their quarantine.
-/// The holder does not reclaim, because a new process has not
-/// seen the jump and may have had the lock. The node record does not store the jump, because the client's own clock may be the wrong one.
+/// The holder does not reclaim, because a new process has not seen the jump and may have had the lock.
+/// The node record does not store the jump, because the client's own clock may be the wrong one.
 struct ClockWatch: Sendable {
     /// The shortest time between two samples.
     static let interval = Nanoseconds.seconds(1)
