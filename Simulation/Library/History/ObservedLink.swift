@@ -13,6 +13,8 @@ struct ObservedLink: Sendable {
     private(set) var mayWaitUntil = -Clock.never
     /// Until when the client's own quarantine of the node may last.
     private(set) var quarantinedUntil = Instant.distantPast
+    /// Until when the quarantine keeps other clients out, as far as this client can tell. It may reclaim for that long.
+    private(set) var mayReclaimUntil = Instant.distantPast
     private var recordID: UInt64?
 
     /// - Parameter connection: Zero for a probe on the existing connection.
@@ -33,6 +35,7 @@ struct ObservedLink: Sendable {
         let isRestored = facts.record.map { NodeRecord($0)?.cause ?? .restored } == .restored
         let length = client.quarantineTimes.length(after: isRestored ? .restored : .lostData, for: client.workload)
         quarantinedUntil = max(quarantinedUntil, client.time(at: now) + (hasChanged ? length : length - age))
+        mayReclaimUntil = max(mayReclaimUntil, client.time(at: now) + length - age)
         if age.count <= options.longestQuarantine || hasChanged {
             mayWaitUntil = now + options.longestQuarantine
         }

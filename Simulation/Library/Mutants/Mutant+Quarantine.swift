@@ -214,6 +214,9 @@ extension FaultSchedule {
     mutating func delayGrant() {
         script()
         options.nodeTimeout = SimulationOptions.milliseconds(5_000)
+        // After an idle time, the attempt would wait for a confirmation, and not be under way yet.
+        acquire(0, at: 20)
+        then(.release, worker: 0, at: 60)
         acquire(0, at: 100)
         fault(.clientPause, at: 100.1, clients: [0], for: 4_000)
         fault(.nodeKill, at: 200, nodes: [0], for: 100)

@@ -20,7 +20,7 @@ struct RepairRule: Monitor {
             guard let lease = run[attempt: attempt].lease.map({ run.leases[$0] }), lease.isOpen else {
                 return findings.violate(.repair, message: "\(client: client) repaired a lease that it does not hold")
             }
-            let mayReclaim = run.time(of: client) < run[client: client, node: node].quarantinedUntil
+            let mayReclaim = run.time(of: client) < run[client: client, node: node].mayReclaimUntil
             guard !mayReclaim else { return }
             findings.expect(
                 failedAt[lease.caller, default: 0] <= lease.renewedAt, .repair,
