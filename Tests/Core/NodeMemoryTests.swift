@@ -58,4 +58,19 @@ struct NodeMemoryTests {
         show("b", record: record(of: "b", age: .seconds(2)), to: &memory, lastContact: start - .seconds(1))
         #expect(memory.quarantine(for: .job, policy: policy).until == start + .seconds(36))
     }
+
+    @Test(
+        "A new connection begins the quarantine anew if the record was not stored, unless this user may not store it",
+        arguments: [false, true])
+    func lostRefusal(isDenied: Bool) throws {
+        var memory = NodeMemory()
+        show("a", record: nil, to: &memory)
+        memory.proposedID = 7
+        memory.isRecordDenied = isDenied
+        let later = start + .seconds(1)
+        _ = memory.observe(
+            try #require(memory.seen), isHandshake: true, askedAt: later, lastContact: start,
+            at: Context(now: later, policy: policy))
+        #expect(memory.loss.noticedAt == (isDenied ? start : later))
+    }
 }

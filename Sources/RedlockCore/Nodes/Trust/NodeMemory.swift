@@ -39,8 +39,10 @@ struct NodeMemory: Sendable {
     private(set) var loss = DataLoss()
     /// The loss that other clients wait for, at its earliest possible time. It limits reclaims.
     private(set) var sharedLoss = DataLoss()
-    /// The ID of the record that this client has tried to store last.
+    /// The ID of the record that this client has tried to store last; nil once the node has a valid record.
     var proposedID: UInt64?
+    /// Whether this client's user has no permission to store the record. It may still write locks.
+    var isRecordDenied = false
     /// The error with which the node has refused that record. Holders cannot reclaim either then, so the quarantine begins anew at
     /// every probe, until one finds a valid record.
     var writeError: String?
@@ -86,7 +88,9 @@ struct NodeMemory: Sendable {
             let cause = facts.causeOfLoss(wasKnown: before != nil, policy: context.policy)
             let wasOverwritten = facts.record != nil && facts.record != before?.record
             let isNewLoss = isNew || wasOverwritten
-            if isNewLoss || writeError != nil {
+            // The node's refusal of the record may have been lost with the last connection.
+            let mayHaveRefused = isHandshake && proposedID != nil && !isRecordDenied
+            if isNewLoss || writeError != nil || mayHaveRefused {
                 noticeLoss(isNewLoss ? cause : loss.cause, askedAt: askedAt, at: context)
             }
             return facts.clock.map {
@@ -104,6 +108,7 @@ struct NodeMemory: Sendable {
             // Another client was first. Its record may have come while this client was proposing one.
             loss = DataLoss(cause: max(record.cause, loss.cause), noticedAt: max(noticedAt, loss.noticedAt))
         }
+        proposedID = nil
         return nil
     }
 

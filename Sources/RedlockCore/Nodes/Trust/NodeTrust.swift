@@ -168,7 +168,7 @@ struct NodeTrust: Sendable {
 
     /// Takes the error with which the node has answered the command from ``observe(_:isHandshake:askedAt:into:)``.
     mutating func recordWriteError(_ text: String, isDenied: Bool, into batch: inout Batch) {
-        // A user that may not write the record may still write locks.
+        memory.isRecordDenied = isDenied
         memory.writeError = isDenied ? nil : text
         warn(.facts, report: .unverified(node: node, "cannot store the key \(NodeRecord.name) (\(text))"), into: &batch)
     }
