@@ -614,6 +614,21 @@ import Testing
         }
     }
 
+    @Test("A replacement that stalls too is kept, so that clients do not flood a server whose writes are slow")
+    func slowWrites() {
+        play(nodes: 1) { script in
+            script.advance(by: .seconds(60))
+            script.acquire()
+            script.advance(by: .milliseconds(110))
+            script.answerConfirmation(0)
+            script.advance(by: .milliseconds(100))
+            script.connected(0)
+            script.advance(by: .milliseconds(700))
+            script.answerConfirmation(0)
+            #expect(script.isUp(0))
+        }
+    }
+
     @Test("A stalled connection is kept if it has answered anything during the new dial", arguments: [1, 2])
     func answeredMeanwhile(answers: Int) {
         play(nodes: 1) { script in

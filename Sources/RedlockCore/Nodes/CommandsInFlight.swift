@@ -17,8 +17,13 @@ struct CommandsInFlight: Sendable {
 
     var nextTimeout: Instant { timedOut < all.count ? all[timedOut].deadline : .distantFuture }
 
-    /// Whether a command had timed out by this instant, and nothing has been answered since.
-    func isSilent(since instant: Instant) -> Bool { isStalled && max(all[0].deadline, lastAnswerAt) <= instant }
+    /// Whether the connection has worked, and then fallen silent: a command had timed out by this instant, and nothing has been
+    /// answered since.
+    ///
+    /// If even the commands that opened the connection are unanswered, the server is slow. Another connection would only add to its load.
+    func hasFallenSilent(by instant: Instant, connectedAt: Instant?) -> Bool {
+        isStalled && all[0].sentAt != connectedAt && max(all[0].deadline, lastAnswerAt) <= instant
+    }
 
     /// When the connection counts as dead.
     func silenceDeadline(_ policy: Policy) -> Instant {

@@ -7,7 +7,7 @@ struct Dialer: Sendable {
     private(set) var expectedBack: Instant?
     private(set) var dialledAt = Instant(nanoseconds: 0)
     /// Nil before the first connection.
-    private var connectedAt: Instant?
+    private(set) var connectedAt: Instant?
     /// The dials and short connections that have failed in a row.
     private var failures = 0
     /// Whether no connection has ended yet, and no dial has failed.

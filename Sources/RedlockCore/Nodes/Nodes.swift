@@ -215,7 +215,8 @@ extension Nodes {
             return
         }
         guard !sessions[node].trust.memory.isUnchanged(facts) else {
-            guard !sessions[node].inFlight.isSilent(since: start) else {
+            guard !sessions[node].inFlight.hasFallenSilent(by: start, connectedAt: sessions[node].dialer.connectedAt)
+            else {
                 return disconnect(node, reason: "it answers only on a new connection", kind: .unreachable, into: &batch)
             }
             if sessions[node].hasQueued { post(.availabilityChanged, of: node) }
