@@ -1,4 +1,4 @@
-// swift-tools-version: 6.2
+// swift-tools-version: 6.3
 import PackageDescription
 
 // Every name begins with Redlock or CRedlock, because SwiftPM refuses two targets of one name in a dependency graph.

@@ -151,8 +151,12 @@ extension Redlock {
         /// Adds an observer that runs on the event loop, and so must not block.
         package mutating func observe(_ observer: @escaping @Sendable (Event) -> Void) { observers.append(observer) }
 
-        /// Creates a configuration with the defaults.
-        public init() {}
+        /// Creates a configuration with the settings that services change most often. All others have their defaults.
+        public init(keyPrefix: String = "", quarantine: Quarantine = .automatic, maximumHold: Duration? = nil) {
+            self.keyPrefix = keyPrefix
+            self.quarantine = quarantine
+            self.maximumHold = maximumHold
+        }
     }
 }
 
@@ -169,8 +173,12 @@ extension Redlock.Configuration {
         /// A file with the key of ``certificate``, as PEM, without a passphrase.
         public var key: String?
 
-        /// Creates settings with the defaults.
-        public init() {}
+        /// Creates settings from the paths of PEM files.
+        public init(authorities: String? = nil, certificate: String? = nil, key: String? = nil) {
+            self.authorities = authorities
+            self.certificate = certificate
+            self.key = key
+        }
 
         package var settings: TLSSettings {
             var settings = TLSSettings()

@@ -18,7 +18,7 @@ extension Redlock {
     /// Returns the events from now on. If it is called before the first request for a lock, it also has the first 256 since the start.
     ///
     /// ```swift
-    /// for await event in redlock.events() where event.kind != .vote { print(event) }
+    /// for await event in redlock.events() where event.severity >= .info { print(event) }
     /// ```
     ///
     /// - Parameter limit: How many unread events are kept; at least 1. Default 4,096.

@@ -1,14 +1,16 @@
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// The time in which this process leads: from the moment at which it got the lock until it loses or releases it.
-public struct Term: Sendable {
-    /// The lease. It is renewed while the body runs.
-    public let lease: FencedLease
-    /// The fencing token of the lease. Send it with what the leader does, so that others can refuse an earlier leader that was paused.
-    public var fencingToken: Int64 { lease.fencingToken }
-    /// Counts the terms of this call of ``Redlock/lead(_:ttl:pause:isolation:_:)``, from 1.
-    public let number: Int
+extension Redlock {
+    /// The time in which this process leads: from the moment at which it got the lock until it loses or releases it.
+    public struct Term: Sendable {
+        /// The lease. It is renewed while the body runs.
+        public let lease: FencedLease
+        /// The fencing token of the lease. Send it with what the leader does, so that others can refuse an earlier leader that was paused.
+        public var fencingToken: Int64 { lease.fencingToken }
+        /// Counts the terms of this call of ``Redlock/lead(_:ttl:pause:isolation:_:)``, from 1.
+        public let number: Int
+    }
 }
 
 extension Redlock {
@@ -19,9 +21,11 @@ extension Redlock {
     /// ended, the function pauses and then waits for the lock again.
     ///
     /// ```swift
-    /// try await redlock.lead("scheduler") { term in
-    ///     // Whoever receives a plan refuses one with a lower token than it has seen.
-    ///     while !Task.isCancelled { try await plan(term.fencingToken) }
+    /// try await redlock.withWaitsEnding(when: gracefulShutdown) {
+    ///     try await redlock.lead("scheduler") { term in
+    ///         // Whoever receives a plan refuses one with a lower token than it has seen.
+    ///         while !Task.isCancelled { try await plan(term.fencingToken) }
+    ///     }
     /// }
     /// ```
     ///
@@ -35,15 +39,15 @@ extension Redlock {
     ///   - ttl: How long nobody leads after the leader's machine dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
     ///   - pause: How long this process stands back after each of its terms, so that another can lead. Zero to 366 days;
     ///     default 1 s. A random time of up to half of it is added.
-    ///   - isolation: The actor that `body` runs on. Default: the caller's.
-    ///   - body: What the leader does. It must heed cancellation.
+    ///   - isolation: The caller's actor. Keep the default.
+    ///   - body: What the leader does. It must respond to cancellation.
     /// - Throws: The error that `body` threw, unless the term was lost; `CancellationError` if the task was cancelled; or
     ///   ``RedlockError`` with the code `accessDenied`, `shutDown`, `alreadyHeld` or `invalidArgument`.
     public func lead(
         _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL,
         pause: Duration = .seconds(1),
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (Term) async throws -> Void
+        _ body: @concurrent (Term) async throws -> Void
     ) async throws {
         let resource = resource.lockResource
         guard (.zero...LockKind<Lease>.longest).contains(pause) else {

@@ -2,60 +2,66 @@ internal import RedlockCore
 internal import RedlockIO
 internal import RedlockPlatform
 
-/// A lock that is held until it is released or its validity ends.
-///
-/// If the last reference goes away without ``release()``, the lease is no longer renewed. Its lock then lasts for its TTL or a longer minimum hold,
-/// and the event ``Redlock/Event/Kind/dropped`` says so.
-public class Lease: @unchecked Sendable {
-    /// What is locked.
-    public let resource: Resource
+extension Redlock {
+    /// A lock that is held until it is released or its validity ends.
+    ///
+    /// If the last reference goes away without ``release()``, the lease is no longer renewed. Its lock then lasts for its TTL or a longer minimum hold,
+    /// and the event ``Redlock/Event/Kind/dropped`` says so.
+    public class Lease: @unchecked Sendable {
+        /// What is locked.
+        public let resource: Resource
 
-    /// The number of the permit, counted from zero; nil for a lock without permits. No other holder has the same number.
-    public var permit: Int? { if case .permit(let number, _) = mode { Int(number) } else { nil } }
+        /// The number of the permit, counted from zero; nil for a lock without permits. No other holder has the same number.
+        public var permit: Int? { if case .permit(let number, _) = mode { Int(number) } else { nil } }
 
-    package var fencingTokenIfAny: Int64? { storedToken > 0 ? storedToken : nil }
+        package var fencingTokenIfAny: Int64? { storedToken > 0 ? storedToken : nil }
 
-    let redlock: Redlock
-    let driver: Driver
-    let ttl: Nanoseconds
-    let state: LeaseState
-    /// The fencing token; zero for none.
-    fileprivate var storedToken: Int64 { state.withLock { $0.fencingToken } }
-    var lock: LockID { state.withLock { $0.lock } }
-    var mode: Mode { state.withLock { $0.mode } }
+        let redlock: Redlock
+        let driver: Driver
+        let ttl: Nanoseconds
+        let state: LeaseState
+        /// The fencing token; zero for none.
+        fileprivate var storedToken: Int64 { state.withLock { $0.fencingToken } }
+        var lock: LockID { state.withLock { $0.lock } }
+        var mode: Mode { state.withLock { $0.mode } }
 
-    required init(_ state: LeaseState, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, driver: Driver) {
-        self.state = state
-        self.resource = resource
-        self.redlock = redlock
-        self.driver = driver
-        self.ttl = ttl
-    }
+        required init(
+            _ state: LeaseState, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, driver: Driver
+        ) {
+            self.state = state
+            self.resource = resource
+            self.redlock = redlock
+            self.driver = driver
+            self.ttl = ttl
+        }
 
-    /// Names the lease in events (``Redlock/Event/lease``) and in `redlock status`: the first 12 digits of its owner ID.
-    public var id: String { Self.id(of: state.ownerID) }
+        /// Names the lease in events (``Redlock/Event/lease``) and in `redlock status`: the first 12 digits of its owner ID.
+        public var id: String { Self.id(of: state.ownerID) }
 
-    package static let idDigits = 12
+        package static let idDigits = 12
 
-    static func id(of ownerID: OwnerID) -> String { String(ownerID.description.prefix(idDigits)) }
+        static func id(of ownerID: OwnerID) -> String { String(ownerID.description.prefix(idDigits)) }
 
-    deinit {
-        if !state.releaseBegun { driver.post(.drop(lock)) }
+        deinit {
+            if !state.releaseBegun { driver.post(.drop(lock)) }
+        }
     }
 }
 
-/// The lease of a ``LockKind/fenced`` lock.
-public final class FencedLease: Lease, @unchecked Sendable {
-    /// A number that is higher than those of all earlier leases of this resource: 1 to 2^53 - 1, with gaps.
-    ///
-    /// Send it with each write. The protected resource refuses a token that is lower than one it has seen, and so stops a holder that
-    /// was paused beyond its lease (Martin Kleppmann, "How to do distributed locking").
-    public var fencingToken: Int64 { storedToken }
+extension Redlock {
+    /// The lease of a ``LockKind/fenced`` lock.
+    public final class FencedLease: Lease, @unchecked Sendable {
+        /// A number that is higher than those of all earlier leases of this resource: 1 to 2^53 - 1, with gaps.
+        ///
+        /// Send it with each write. The protected resource refuses a token that is lower than one it has seen, and so stops a holder that
+        /// was paused beyond its lease (Martin Kleppmann, "How to do distributed locking").
+        public var fencingToken: Int64 { storedToken }
+    }
 }
 
 // MARK: - Validity
 
-extension Lease {
+extension Redlock.Lease {
     /// The end of validity. Until then, no other client that follows the rules holds the lock. Extensions move it.
     public var validUntil: ContinuousClock.Instant {
         driver.clock.time(of: state.validUntil)
@@ -166,7 +172,7 @@ extension Lease {
     }
 }
 
-extension Lease: CustomStringConvertible {
+extension Redlock.Lease: CustomStringConvertible {
     /// One line for a log: the resource, the remaining validity, and the fencing token.
     public var description: String {
         let token = fencingTokenIfAny.map { ", fencing token \($0)" } ?? ""
@@ -178,7 +184,7 @@ extension Lease: CustomStringConvertible {
 
 // MARK: - Extend and release
 
-extension Lease {
+extension Redlock.Lease {
     /// Makes the lease valid for a whole TTL from now, minus the drift. The validity never becomes shorter, and the
     /// lease is never held for longer than ``Redlock/Configuration/maximumHold``.
     ///

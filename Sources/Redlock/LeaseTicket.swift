@@ -1,36 +1,38 @@
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// A lease on its way from one process to another; see ``Lease/detach()`` and ``Redlock/adopt(_:autoRenew:)``.
-///
-/// It is one word of text: `redlock1.OWNER.TTL.FENCING.RESOURCE.PREFIX.NODES`. The TTL is in milliseconds; the resource, the key
-/// prefix and a digest of each node's address are in hexadecimal digits.
-///
-/// **Whoever has it, and may write to the nodes, can end the lease.** Give it to one process only: two that adopt it both hold the
-/// lock.
-public struct LeaseTicket: Hashable, Sendable {
-    /// What is locked.
-    public let resource: Resource
-    /// How long the lease lasts after it was detached, and again after it is adopted.
-    public let ttl: Duration
-    /// The fencing token of the lease; nil for none.
-    public let fencingToken: Int64?
-    let ownerID: OwnerID
-    let origin: TicketOrigin
+extension Redlock {
+    /// A lease on its way from one process to another; see ``Lease/detach()`` and ``Redlock/adopt(_:autoRenew:)``.
+    ///
+    /// It is one word of text: `redlock1.OWNER.TTL.FENCING.RESOURCE.PREFIX.NODES`. The TTL is in milliseconds; the resource, the key
+    /// prefix and a digest of each node's address are in hexadecimal digits.
+    ///
+    /// **Whoever has it, and may write to the nodes, can end the lease.** Give it to one process only: two that adopt it both hold the
+    /// lock.
+    public struct LeaseTicket: Hashable, Sendable {
+        /// What is locked.
+        public let resource: Resource
+        /// How long the lease lasts after it was detached, and again after it is adopted.
+        public let ttl: Duration
+        /// The fencing token of the lease; nil for none.
+        public let fencingToken: Int64?
+        let ownerID: OwnerID
+        let origin: TicketOrigin
 
-    /// The key prefix of the client that made the ticket.
-    package var keyPrefix: [UInt8] { origin.keyPrefix }
+        /// The key prefix of the client that made the ticket.
+        package var keyPrefix: [UInt8] { origin.keyPrefix }
 
-    package init(_ lease: Lease) {
-        resource = lease.resource
-        ttl = Duration(lease.ttl)
-        fencingToken = lease.fencingTokenIfAny
-        ownerID = lease.state.ownerID
-        origin = TicketOrigin(lease.redlock)
+        package init(_ lease: Lease) {
+            resource = lease.resource
+            ttl = Duration(lease.ttl)
+            fencingToken = lease.fencingTokenIfAny
+            ownerID = lease.state.ownerID
+            origin = TicketOrigin(lease.redlock)
+        }
     }
 }
 
-extension LeaseTicket: LosslessStringConvertible {
+extension Redlock.LeaseTicket: LosslessStringConvertible {
     private static let mark = "redlock1"
 
     /// The ticket as one word.
@@ -84,7 +86,7 @@ extension LeaseTicket: LosslessStringConvertible {
     }
 }
 
-extension LeaseTicket: Codable {
+extension Redlock.LeaseTicket: Codable {
     /// Writes the ticket as one word.
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
@@ -103,7 +105,7 @@ extension LeaseTicket: Codable {
 
 // MARK: - Handing on
 
-extension Lease {
+extension Redlock.Lease {
     /// Ends the lease here and leaves the lock held, for another process to adopt.
     ///
     /// It extends the lease first, so that a whole TTL is left. Nobody extends it after that: if no process adopts the ticket within
@@ -111,7 +113,7 @@ extension Lease {
     ///
     /// - Throws: ``RedlockError`` with the code `notExtended`, `expired`, `lost` or `released` if the lease could not be extended, or
     ///   with `invalidArgument` if it is not an exclusive lock of one resource, or has a minimum hold.
-    public func detach() async throws(RedlockError) -> LeaseTicket {
+    public func detach() async throws(RedlockError) -> Redlock.LeaseTicket {
         guard mode == .exclusive, !state.withLock({ $0.hasMinimumHold }) else {
             throw RedlockError(
                 .invalidArgument, "only an exclusive lock of one resource without a minimum hold can become a ticket",

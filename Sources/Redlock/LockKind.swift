@@ -1,20 +1,22 @@
 internal import RedlockCore
 
-/// What a lock excludes, and what its release leaves on the nodes.
-///
-/// ```swift
-/// let reader = try await redlock.acquire("catalogue", .shared)
-/// let licence = try await redlock.tryLock("licences", .permit(of: 10))
-/// ```
-///
-/// An exclusive lock can have several names: see ``Resource``.
-///
-/// Shared locks, permits and several names need a quorum of Redis or Valkey nodes. Without it, and for a number out of
-/// its range, a request fails at once with the code `invalidArgument`.
-public struct LockKind<Held: Lease>: Hashable, Sendable {
-    private let form: LockForm
-    /// Whether the lease gets a fencing token.
-    var isFenced: Bool { Held.self == FencedLease.self }
+extension Redlock {
+    /// What a lock excludes, and what its release leaves on the nodes.
+    ///
+    /// ```swift
+    /// let reader = try await redlock.acquire("catalogue", .shared)
+    /// let licence = try await redlock.tryLock("licences", .permit(of: 10))
+    /// ```
+    ///
+    /// An exclusive lock can have several names: see ``Resource``.
+    ///
+    /// Shared locks, permits and several names need a quorum of Redis or Valkey nodes. Without it, and for a number out of
+    /// its range, a request fails at once with the code `invalidArgument`.
+    public struct LockKind<Held: Lease>: Hashable, Sendable {
+        private let form: LockForm
+        /// Whether the lease gets a fencing token.
+        var isFenced: Bool { Held.self == FencedLease.self }
+    }
 }
 
 private enum LockForm: Hashable {
@@ -26,30 +28,30 @@ private enum LockForm: Hashable {
     case candidate
 }
 
-extension LockKind where Held == FencedLease {
+extension Redlock.LockKind where Held == Redlock.FencedLease {
     /// An exclusive lock whose lease has a ``FencedLease/fencingToken``.
     ///
     /// It usually costs no round trip. Each node keeps a fencing counter without an expiry, under the key `{NAME}:fencing`, without the braces if the name contains `}`. A client
     /// that asks for no token still excludes and is excluded.
-    public static var fenced: LockKind { LockKind(form: .exclusive) }
+    public static var fenced: Self { Self(form: .exclusive) }
 }
 
-extension LockKind where Held == Lease {
+extension Redlock.LockKind where Held == Redlock.Lease {
     /// One holder, and nobody beside it. It is the lock of other Redlock clients too.
-    public static var exclusive: LockKind { LockKind(form: .exclusive) }
+    public static var exclusive: Self { Self(form: .exclusive) }
 
     /// Any number of readers, and no exclusive holder beside them.
     ///
     /// Readers and writers take turns in the order in which they came. A resource can have 100,000 readers. There is no upgrade: a
     /// reader must release before it asks for the exclusive lock. A reader has no fencing token.
-    public static var shared: LockKind { LockKind(form: .shared) }
+    public static var shared: Self { Self(form: .shared) }
 
     /// One of a number of permits. There are never more holders than permits, and ``Lease/permit`` is the number of the permit.
     /// A permit has no fencing token.
     ///
     /// - Parameter count: 1 to 256. All clients must name the same number. While somebody holds a permit, another number is an
     ///   error that names the right one.
-    public static func permit(of count: Int) -> LockKind { LockKind(form: .permit(of: count)) }
+    public static func permit(of count: Int) -> Self { Self(form: .permit(of: count)) }
 
     /// An exclusive lock that keeps other clients out for a minimum time, even if it is released earlier.
     ///
@@ -69,15 +71,17 @@ extension LockKind where Held == Lease {
     /// the time.
     ///
     /// - Parameter minimum: For how long nobody else gets the lock, from its acquisition: zero to 366 days.
-    public static func exclusive(holdingAtLeast minimum: Duration) -> LockKind { LockKind(form: .minimumHold(minimum)) }
+    public static func exclusive(holdingAtLeast minimum: Duration) -> Self {
+        Self(form: .minimumHold(minimum))
+    }
 }
 
-extension LockKind {
+extension Redlock.LockKind {
     /// The exclusive lock of a job.
-    static var job: LockKind { LockKind(form: .job) }
+    static var job: Self { Self(form: .job) }
 
     /// An exclusive lock whose holder can be asked to step down.
-    package static var candidate: LockKind { LockKind(form: .candidate) }
+    package static var candidate: Self { Self(form: .candidate) }
 
     var isExclusive: Bool { form == .exclusive }
 
@@ -89,7 +93,7 @@ extension LockKind {
 
 // MARK: - What follows from a kind
 
-extension LockKind {
+extension Redlock.LockKind {
     var hasMinimumHold: Bool { if case .minimumHold = form { true } else { false } }
 
     /// Throws if a number is out of its range, or if the resource cannot have this kind of lock.

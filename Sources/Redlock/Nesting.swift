@@ -38,7 +38,7 @@ struct HeldLeases: Sendable {
     }
 }
 
-extension Lease {
+extension Redlock.Lease {
     /// Returns this lease for a reentrant call, if it gives all that the call asks for.
     func covering<Held>(_ wanted: Resource, kind: LockKind<Held>) throws(RedlockError) -> Held {
         try kind.check(wanted)

@@ -1,78 +1,80 @@
 internal import RedlockCore
 
-/// The vote of one node in an outcome.
-public struct NodeVote: Hashable, Sendable, CustomStringConvertible {
-    /// The kind of a vote.
-    ///
-    /// More may be added, so a `switch` over them needs a default.
-    public struct Kind: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
-        /// The name, as it appears in logs.
-        public let rawValue: String
-        /// The name.
-        public var description: String { rawValue }
+extension Redlock {
+    /// The vote of one node in an outcome.
+    public struct NodeVote: Hashable, Sendable, CustomStringConvertible {
+        /// The kind of a vote.
+        ///
+        /// More may be added, so a `switch` over them needs a default.
+        public struct Kind: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
+            /// The name, as it appears in logs.
+            public let rawValue: String
+            /// The name.
+            public var description: String { rawValue }
 
-        /// Creates a kind from its name.
-        public init(rawValue: String) {
-            self.rawValue = rawValue
+            /// Creates a kind from its name.
+            public init(rawValue: String) {
+                self.rawValue = rawValue
+            }
+
+            /// The node acquired, extended or deleted the key.
+            public static let granted = Kind(rawValue: "granted")
+            /// The node acquired the key, but not with the proposed fencing token: it has seen a higher one.
+            public static let fencingTokenTooLow = Kind(rawValue: "fencingTokenTooLow")
+            /// The node's key holds the owner ID of another client.
+            public static let heldByAnother = Kind(rawValue: "heldByAnother")
+            /// The node does not have the key, or no longer has it.
+            public static let missing = Kind(rawValue: "missing")
+            /// The node was asked, but had not answered when the other votes decided, so nobody waited for it. If a lease
+            /// is lost later, its error has the answers that came since then. If this process did not run for a while,
+            /// `pending` means that the node has not answered a command that was sent after the pause.
+            public static let pending = Kind(rawValue: "pending")
+            /// The node was not asked, because another task of this process holds the lock or is ahead in the queue.
+            public static let notAsked = Kind(rawValue: "notAsked")
+            /// The node did not answer within the node timeout.
+            public static let timedOut = Kind(rawValue: "timedOut")
+            /// There is no connection to the node, or the connection ended before the node answered. The detail says why.
+            /// This is also the vote of a node that gives this client no locks, such as a replica, a Sentinel, or a node
+            /// with too many clients.
+            public static let unreachable = Kind(rawValue: "unreachable")
+            /// The node answered with an error.
+            public static let errorReply = Kind(rawValue: "errorReply")
+            /// The node is in quarantine for a while, because it may have lost locks that it granted. The detail
+            /// says why.
+            public static let quarantined = Kind(rawValue: "quarantined")
+            /// The node is the same server as another node of the list. That other node has the server's one vote; the
+            /// detail names it. This node was not asked.
+            public static let sameServer = Kind(rawValue: "sameServer")
+            /// Too many commands are already waiting for the nodes. This node was not asked.
+            public static let overloaded = Kind(rawValue: "overloaded")
         }
 
-        /// The node acquired, extended or deleted the key.
-        public static let granted = Kind(rawValue: "granted")
-        /// The node acquired the key, but not with the proposed fencing token: it has seen a higher one.
-        public static let fencingTokenTooLow = Kind(rawValue: "fencingTokenTooLow")
-        /// The node's key holds the owner ID of another client.
-        public static let heldByAnother = Kind(rawValue: "heldByAnother")
-        /// The node does not have the key, or no longer has it.
-        public static let missing = Kind(rawValue: "missing")
-        /// The node was asked, but had not answered when the other votes decided, so nobody waited for it. If a lease
-        /// is lost later, its error has the answers that came since then. If this process did not run for a while,
-        /// `pending` means that the node has not answered a command that was sent after the pause.
-        public static let pending = Kind(rawValue: "pending")
-        /// The node was not asked, because another task of this process holds the lock or is ahead in the queue.
-        public static let notAsked = Kind(rawValue: "notAsked")
-        /// The node did not answer within the node timeout.
-        public static let timedOut = Kind(rawValue: "timedOut")
-        /// There is no connection to the node, or the connection ended before the node answered. The detail says why.
-        /// This is also the vote of a node that gives this client no locks, such as a replica, a Sentinel, or a node
-        /// with too many clients.
-        public static let unreachable = Kind(rawValue: "unreachable")
-        /// The node answered with an error.
-        public static let errorReply = Kind(rawValue: "errorReply")
-        /// The node is in quarantine for a while, because it may have lost locks that it granted. The detail
-        /// says why.
-        public static let quarantined = Kind(rawValue: "quarantined")
-        /// The node is the same server as another node of the list. That other node has the server's one vote; the
-        /// detail names it. This node was not asked.
-        public static let sameServer = Kind(rawValue: "sameServer")
-        /// Too many commands are already waiting for the nodes. This node was not asked.
-        public static let overloaded = Kind(rawValue: "overloaded")
+        /// The endpoint of the node, `host:port` or a path, without user and password.
+        public let node: String
+        /// The kind of the vote.
+        public let kind: Kind
+        /// More about the vote, or empty:
+        ///
+        /// - After a failure: the error of the server or of the system.
+        /// - If this request did not get the vote itself: which task of this process is ahead.
+        /// - For a `pending` vote, if this process did not run for a while: that there was no answer since.
+        public let detail: String
+
+        /// Creates a vote as the library reports it, for tests of code that reads votes.
+        public init(node: String, kind: Kind, detail: String = "") {
+            self.node = node
+            self.kind = kind
+            self.detail = detail
+        }
+
+        /// One line: `10.0.0.1:6379: OOM command not allowed …`.
+        public var description: String { "\(node): \(text)" }
+
+        package var text: String { detail.isEmpty ? kind.rawValue.inWords : detail }
     }
-
-    /// The endpoint of the node, `host:port` or a path, without user and password.
-    public let node: String
-    /// The kind of the vote.
-    public let kind: Kind
-    /// More about the vote, or empty:
-    ///
-    /// - After a failure: the error of the server or of the system.
-    /// - If this request did not get the vote itself: which task of this process is ahead.
-    /// - For a `pending` vote, if this process did not run for a while: that there was no answer since.
-    public let detail: String
-
-    /// Creates a vote as the library reports it, for tests of code that reads votes.
-    public init(node: String, kind: Kind, detail: String = "") {
-        self.node = node
-        self.kind = kind
-        self.detail = detail
-    }
-
-    /// One line: `10.0.0.1:6379: OOM command not allowed …`.
-    public var description: String { "\(node): \(text)" }
-
-    package var text: String { detail.isEmpty ? kind.rawValue.inWords : detail }
 }
 
-extension [NodeVote] {
+extension [Redlock.NodeVote] {
     /// The nodes that failed, grouped by their reason: ` (a, b: Connection refused; c: timed out)`. Empty if none did.
     package var failuresText: String {
         let failures = filter { [.timedOut, .unreachable, .errorReply, .quarantined, .sameServer].contains($0.kind) }
@@ -88,7 +90,7 @@ extension String {
     package var inWords: String { map { $0.isUppercase ? " \($0.lowercased())" : "\($0)" }.joined() }
 }
 
-extension NodeVote {
+extension Redlock.NodeVote {
     /// - Parameters:
     ///   - detail: The detail for a vote that has none of its own.
     ///   - name: Returns the endpoint of another node of the list.
@@ -121,7 +123,7 @@ extension NodeVote {
     }
 }
 
-extension NodeVote {
+extension Redlock.NodeVote {
     private static func implausible(_ counter: Int64) -> String {
         "it reports the fencing counter \(counter), which is implausibly high; "
             + "see docs/operations/maintenance.md#correcting-a-fencing-counter"

@@ -1,6 +1,10 @@
 internal import RedlockCore
 internal import RedlockIO
 
+// In the public API, the type of a body is `@concurrent`. That is how this package spells the plain async function type, which
+// `withTaskGroup` takes too. A closure of that type has the isolation of the code around it. With our default, `nonisolated(nonsending)`,
+// a body could not call a plain async method of an object that is not Sendable.
+
 extension Redlock {
     /// Runs `body` under the lease, and releases it.
     ///
@@ -56,7 +60,7 @@ extension Redlock {
     }
 }
 
-extension Lease {
+extension Redlock.Lease {
     /// Notes that the work begins, so that a minimum hold applies.
     package func beginWork(_ kind: LockKind<some Lease>) {
         guard kind.hasMinimumHold else { return }

@@ -6,7 +6,7 @@ extension Redlock {
     /// try await redlock.withLock("invoice:42", waitingUpTo: .seconds(30)) { _ in try await charge() }
     /// ```
     ///
-    /// If the lock cannot be kept, `body` is cancelled before it expires, so `body` must heed cancellation. A reconnect and a quarantine
+    /// If the lock cannot be kept, `body` is cancelled before it expires, so `body` must respond to cancellation. A reconnect and a quarantine
     /// do not count towards `wait`: by default, the answer comes at most 8 s after it. For fencing tokens, readers and semaphores, see
     /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///
@@ -15,7 +15,7 @@ extension Redlock {
     ///   - ttl: How long the lock outlives a client that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s. `body` may take longer.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. Default zero.
     ///   - reentrant: Whether `body` runs at once if this task holds the lock already. Default false.
-    ///   - isolation: The actor that `body` runs on. Default: the caller's.
+    ///   - isolation: The caller's actor. Keep the default.
     ///   - body: The work that needs the lock. Its argument is the lease.
     /// - Returns: The value that `body` returned.
     /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled before it had the lock; or ``RedlockError``.
@@ -25,7 +25,7 @@ extension Redlock {
     public func withLock<Value>(
         _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL, waitingUpTo wait: Duration = .zero,
         reentrant: Bool = false,
-        isolation: isolated (any Actor)? = #isolation, _ body: (Lease) async throws -> Value
+        isolation: isolated (any Actor)? = #isolation, _ body: @concurrent (Lease) async throws -> Value
     ) async throws -> Value {
         try await withLock(
             resource, .exclusive, ttl: ttl, waitingUpTo: wait, reentrant: reentrant, isolation: isolation, body)
@@ -39,7 +39,7 @@ extension Redlock {
     public func withLockIfAvailable<Value>(
         _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL,
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (Lease) async throws -> Value
+        _ body: @concurrent (Lease) async throws -> Value
     ) async throws -> Value? {
         try await withLockIfAvailable(resource, .exclusive, ttl: ttl, isolation: isolation, body)
     }
@@ -51,7 +51,7 @@ extension Redlock {
         waitingUpTo wait: Duration = .zero,
         rememberedFor memory: Duration = .seconds(86_400), policy: JobPolicy = JobPolicy(),
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (JobRun<Lease>) async throws -> Value
+        _ body: @concurrent (JobRun<Lease>) async throws -> Value
     ) async throws -> Value? {
         try await once(
             resource, .exclusive, run: run, ttl: ttl, waitingUpTo: wait, rememberedFor: memory, policy: policy,
@@ -62,7 +62,7 @@ extension Redlock {
     public func runOnSchedule(
         _ resource: some ResourceConvertible, _ schedule: Schedule, ttl: Duration = Redlock.defaultTTL,
         policy: JobPolicy = JobPolicy(), isolation: isolated (any Actor)? = #isolation,
-        _ body: (JobRun<Lease>) async throws -> Void
+        _ body: @concurrent (JobRun<Lease>) async throws -> Void
     ) async throws {
         try await runOnSchedule(resource, schedule, .exclusive, ttl: ttl, policy: policy, isolation: isolation, body)
     }

@@ -15,13 +15,13 @@ extension Redlock {
     /// - Parameters:
     ///   - nodes: 1 to 15 URLs, as in ``init(nodes:configuration:)``.
     ///   - configuration: Times and limits.
-    ///   - isolation: The actor that `body` runs on. Default: the caller's.
+    ///   - isolation: The caller's actor. Keep the default.
     ///   - body: The code that uses the client.
     /// - Returns: The value that `body` returned.
     /// - Throws: The error that `body` threw, or what ``init(nodes:configuration:)`` throws.
     public static func withClient<Value>(
         nodes: [String], configuration: Configuration = Configuration(), isolation: isolated (any Actor)? = #isolation,
-        _ body: (Redlock) async throws -> Value
+        _ body: @concurrent (Redlock) async throws -> Value
     ) async throws -> Value {
         let redlock = try Redlock(nodes: nodes, configuration: configuration)
         return try await redlock.shuttingDown { try await body(redlock) }
@@ -30,14 +30,9 @@ extension Redlock {
     /// Waits until `signal` returns or the task is cancelled, and then shuts down. The client works without it.
     ///
     /// With swift-service-lifecycle, conform to `Service` by a `run()` that passes `gracefulShutdown`.
-    public func run(until signal: () async throws -> Void) async {
+    public func run(until signal: @concurrent () async throws -> Void) async {
         try? await signal()
         await shutdown()
-    }
-
-    /// Waits until the task is cancelled or ``shutdown()`` is called, and returns when the client is shut down.
-    public func run() async throws {
-        await run { await Pause(until: .distantFuture).wait(on: driver) }
     }
 
     /// Runs the body, and shuts down after it, so that releases reach the nodes before the program ends.

@@ -167,7 +167,8 @@ extension Redlock {
     /// `wait`, the ``Configuration/connectTimeout``, the ``Configuration/quarantine`` and one last attempt, which is no longer than that: by default
     /// `wait` plus 8 s. Once the nodes have been away for longer than the connect timeout, calls fail at the end of `wait`.
     ///
-    /// `body` runs on the caller's actor, with its task-local values, priority and executor preference. If the lease is over before
+    /// `body` runs on the actor in whose code it is written, as the body of `withTaskGroup` does. It has the caller's task-local
+    /// values, priority and executor preference. If the lease is over before
     /// `body` can start, because this process was paused, the function waits for the lock again until the same deadline.
     ///
     /// - Parameters:
@@ -179,7 +180,7 @@ extension Redlock {
     ///   - reentrant: What happens if the calling task is in the body of another call for this lock. If true, `body` runs at once under
     ///     that lease, which must give all that `kind` asks for; a minimum hold is refused. If false, the default, the function throws `alreadyHeld`.
     ///     Other tasks wait for the lock, even if they were started in that body.
-    ///   - isolation: The actor that `body` runs on. Default: the caller's.
+    ///   - isolation: The caller's actor. Keep the default.
     ///   - body: The work that needs the lock. Its argument is the lease.
     /// - Returns: The value that `body` returned.
     /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled before it had the lock; or ``RedlockError`` with
@@ -187,7 +188,7 @@ extension Redlock {
     public func withLock<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration = Redlock.defaultTTL,
         waitingUpTo wait: Duration = .zero, reentrant: Bool = false, isolation: isolated (any Actor)? = #isolation,
-        _ body: (Held) async throws -> Value
+        _ body: @concurrent (Held) async throws -> Value
     ) async throws -> Value {
         let resource = resource.lockResource
         if reentrant, let outer = HeldLeases.lease(of: resource, by: self) {
@@ -210,7 +211,7 @@ extension Redlock {
     /// - Throws: What `withLock` throws, except for `heldByAnother`. Unreachable nodes are an error, and not nil.
     public func withLockIfAvailable<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration = Redlock.defaultTTL,
-        isolation: isolated (any Actor)? = #isolation, _ body: (Held) async throws -> Value
+        isolation: isolated (any Actor)? = #isolation, _ body: @concurrent (Held) async throws -> Value
     ) async throws -> Value? {
         var hasBegun = false
         do {

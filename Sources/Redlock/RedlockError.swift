@@ -36,9 +36,9 @@ public struct RedlockError: Error, Hashable, Sendable {
         package static let cancelled = Code(rawValue: "cancelled")
         /// The work of a run is done, but fewer nodes than a quorum are known to remember it, so it may be done again.
         public static let notRemembered = Code(rawValue: "notRemembered")
-        /// An attempt at a run took longer than ``JobPolicy/timeLimit``.
+        /// An attempt at a run took longer than ``Redlock/JobPolicy/timeLimit``.
         public static let timeLimitExceeded = Code(rawValue: "timeLimitExceeded")
-        /// A run has failed as often as ``JobPolicy/attempts`` allows.
+        /// A run has failed as often as ``Redlock/JobPolicy/attempts`` allows.
         public static let attemptsExhausted = Code(rawValue: "attemptsExhausted")
         /// The lease had been released.
         public static let released = Code(rawValue: "released")
@@ -68,12 +68,12 @@ public struct RedlockError: Error, Hashable, Sendable {
     /// What happened, in a sentence.
     public var message: String { parts.message }
     /// The resource; nil if the error concerns none.
-    public var resource: Resource? { parts.resource }
+    public var resource: Redlock.Resource? { parts.resource }
     /// The vote of each node; empty if no node was asked.
-    public var votes: [NodeVote] { parts.votes }
+    public var votes: [Redlock.NodeVote] { parts.votes }
 
     /// Creates an error as the library throws it, for tests of code that handles errors.
-    public init(_ code: Code, _ message: String, resource: Resource? = nil, votes: [NodeVote] = []) {
+    public init(_ code: Code, _ message: String, resource: Redlock.Resource? = nil, votes: [Redlock.NodeVote] = []) {
         storage = .parts(code, message: message, resource, votes)
     }
 }

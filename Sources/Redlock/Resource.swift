@@ -1,94 +1,96 @@
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// The name of a locked resource: 1 to 1,024 bytes including the prefix. All byte values are allowed. Or 2 to 32 resources that are
-/// locked together.
-///
-/// The name is the Redis key, unchanged. So a lock excludes clients of other libraries that use the same key. Write a
-/// resource as a literal, `"invoice:\(id)"`, or create it from a string or from bytes. The functions that lock also take a
-/// `String` (``ResourceConvertible``).
-///
-/// An array literal is several resources: a lock has all of them or none. Their order does not matter.
-///
-/// ```swift
-/// try await redlock.withLock(["account:\(payer)", "account:\(payee)"]) { _ in
-///     try await transfer()
-/// }
-/// ```
-public struct Resource: Hashable, Sendable {
-    /// It needs no more space than an array.
-    private enum Name: Hashable, Sendable {
-        case one([UInt8])
-        /// Sorted, so that the order in which they are given never matters.
-        case several([[UInt8]])
-    }
-
-    private let name: Name
-
-    /// The name, byte for byte. For several resources, each name with its length before it, in two bytes.
-    public var bytes: [UInt8] {
-        switch name {
-        case .one(let bytes): bytes
-        case .several(let names): NameList.joined(names)
-        }
-    }
-
-    /// Creates a resource from the UTF-8 bytes of a string.
-    public init(_ name: some StringProtocol) {
-        self.name = .one([UInt8](name.utf8))
-    }
-
-    /// Creates a resource from bytes, which need not be text.
-    public init(bytes: some Sequence<UInt8>) {
-        name = .one([UInt8](bytes))
-    }
-
-    /// Creates several resources that are locked together, all of them or none.
+extension Redlock {
+    /// The name of a locked resource: 1 to 1,024 bytes including the prefix. All byte values are allowed. Or 2 to 32 resources that are
+    /// locked together.
     ///
-    /// - Parameter resources: 1 to 32 different resources. ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` and the other functions
-    ///   that lock check this.
-    public init(all resources: some Sequence<Resource>) {
-        let names = resources.flatMap(\.names)
-        name = names.count == 1 ? .one(names[0]) : .several(names.sorted { $0.lexicographicallyPrecedes($1) })
-    }
-
-    /// The resources that are locked together, sorted by their bytes; the resource itself if it is one.
-    public var all: [Resource] { names.map { Resource(bytes: $0) } }
-
-    var names: [[UInt8]] {
-        switch name {
-        case .one(let bytes): [bytes]
-        case .several(let names): names
+    /// The name is the Redis key, unchanged. So a lock excludes clients of other libraries that use the same key. Write a
+    /// resource as a literal, `"invoice:\(id)"`, or create it from a string or from bytes. The functions that lock also take a
+    /// `String` (``ResourceConvertible``).
+    ///
+    /// An array literal is several resources: a lock has all of them or none. Their order does not matter.
+    ///
+    /// ```swift
+    /// try await redlock.withLock(["account:\(payer)", "account:\(payee)"]) { _ in
+    ///     try await transfer()
+    /// }
+    /// ```
+    public struct Resource: Hashable, Sendable {
+        /// It needs no more space than an array.
+        private enum Name: Hashable, Sendable {
+            case one([UInt8])
+            /// Sorted, so that the order in which they are given never matters.
+            case several([[UInt8]])
         }
+
+        private let name: Name
+
+        /// The name, byte for byte. For several resources, each name with its length before it, in two bytes.
+        public var bytes: [UInt8] {
+            switch name {
+            case .one(let bytes): bytes
+            case .several(let names): NameList.joined(names)
+            }
+        }
+
+        /// Creates a resource from the UTF-8 bytes of a string.
+        public init(_ name: some StringProtocol) {
+            self.name = .one([UInt8](name.utf8))
+        }
+
+        /// Creates a resource from bytes, which need not be text.
+        public init(bytes: some Sequence<UInt8>) {
+            name = .one([UInt8](bytes))
+        }
+
+        /// Creates several resources that are locked together, all of them or none.
+        ///
+        /// - Parameter resources: 1 to 32 different resources. ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` and the other functions
+        ///   that lock check this.
+        public init(all resources: some Sequence<Resource>) {
+            let names = resources.flatMap(\.names)
+            name = names.count == 1 ? .one(names[0]) : .several(names.sorted { $0.lexicographicallyPrecedes($1) })
+        }
+
+        /// The resources that are locked together, sorted by their bytes; the resource itself if it is one.
+        public var all: [Resource] { names.map { Resource(bytes: $0) } }
+
+        var names: [[UInt8]] {
+            switch name {
+            case .one(let bytes): [bytes]
+            case .several(let names): names
+            }
+        }
+
+        var isSeveral: Bool { if case .several = name { true } else { false } }
+
+        /// Whether a task that holds this waits for itself if it asks for the other.
+        func overlaps(_ other: Resource) -> Bool {
+            guard isSeveral || other.isSeveral else { return self == other }
+            return other.names.contains { names.contains($0) }
+        }
+
+        /// Whether the holder of this resource holds the other too.
+        func includes(_ other: Resource) -> Bool { other.names.allSatisfy { names.contains($0) } }
     }
-
-    var isSeveral: Bool { if case .several = name { true } else { false } }
-
-    /// Whether a task that holds this waits for itself if it asks for the other.
-    func overlaps(_ other: Resource) -> Bool {
-        guard isSeveral || other.isSeveral else { return self == other }
-        return other.names.contains { names.contains($0) }
-    }
-
-    /// Whether the holder of this resource holds the other too.
-    func includes(_ other: Resource) -> Bool { other.names.allSatisfy { names.contains($0) } }
 }
 
-extension Resource: ExpressibleByStringLiteral, ExpressibleByStringInterpolation {
+extension Redlock.Resource: ExpressibleByStringLiteral, ExpressibleByStringInterpolation {
     /// Creates a resource from the UTF-8 bytes of a literal.
     public init(stringLiteral value: String) {
         self.init(value)
     }
 }
 
-extension Resource: ExpressibleByArrayLiteral {
+extension Redlock.Resource: ExpressibleByArrayLiteral {
     /// Creates several resources that are locked together, as ``init(all:)`` does.
-    public init(arrayLiteral resources: Resource...) {
+    public init(arrayLiteral resources: Redlock.Resource...) {
         self.init(all: resources)
     }
 }
 
-extension Resource: CustomStringConvertible {
+extension Redlock.Resource: CustomStringConvertible {
     /// The name for display: bytes that are not printable ASCII or UTF-8 are shown as `\xNN`. Several names have commas between
     /// them.
     public var description: String { names.map(\.printable).joined(separator: ", ") }

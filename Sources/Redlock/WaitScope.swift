@@ -15,12 +15,12 @@ extension Redlock {
     ///
     /// - Parameters:
     ///   - signal: Returns or throws when the waits are to end. It is cancelled if `operation` ends first.
-    ///   - isolation: The actor that `operation` runs on. Default: the caller's.
+    ///   - isolation: The caller's actor. Keep the default.
     ///   - operation: The code that locks.
     /// - Throws: Every other error of `operation`.
     public func withWaitsEnding(
         when signal: @escaping @Sendable () async throws -> Void, isolation: isolated (any Actor)? = #isolation,
-        _ operation: () async throws -> Void
+        _ operation: @concurrent () async throws -> Void
     ) async throws {
         let scope = WaitScope()
         let watcher = Task { @concurrent in

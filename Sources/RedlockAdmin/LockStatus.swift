@@ -93,11 +93,11 @@ public struct LockStatus: Hashable, Sendable {
         /// The revision of etcd at which the key was last changed, as `etcdctl` prints it (`mod_revision`); nil for other stores.
         package let revision: Int64?
         /// Why the node did not say whose key it has; nil if it did.
-        public let failure: NodeVote?
+        public let failure: Redlock.NodeVote?
     }
 
     /// What was asked for.
-    public let resource: Resource
+    public let resource: Redlock.Resource
     /// What the nodes say together.
     public let state: State
     /// The holder; in the states `leftover`, `split` and `unclear`, the client with keys on most nodes.

@@ -24,8 +24,7 @@ package struct TLSSettings: Hashable, Sendable {
 
     /// What to say if it does not.
     package static let missing =
-        "this build has no TLS; build with the package trait TLS (swift build --traits TLS; it needs libssl-dev), "
-        + "or write redis:// and use a tunnel"
+        "this build has no TLS; " + adviceToEnable(trait: "TLS", library: "libssl-dev")
 
     /// Returns these settings, with the other settings where a value is missing here.
     package func filled(from others: TLSSettings) -> TLSSettings {

@@ -87,7 +87,7 @@ public final class InMemoryNodes: Sendable {
 
 extension InMemoryNodes {
     /// What each node stores under a key; nil for nothing. The key is `Redlock.Configuration.keyPrefix` and the resource's name.
-    public func keys(of key: some ResourceConvertible) -> [Key?] {
+    public func keys(of key: some Redlock.ResourceConvertible) -> [Key?] {
         let key = ResourceKey(bytes: key.lockResource.bytes)
         let now = self.now
         return state.withLock { state in
@@ -100,23 +100,23 @@ extension InMemoryNodes {
     }
 
     /// Whether a quorum of the nodes has the key with the same owner ID.
-    public func isHeld(_ key: some ResourceConvertible) -> Bool {
+    public func isHeld(_ key: some Redlock.ResourceConvertible) -> Bool {
         holder(of: key) != nil
     }
 
     /// The owner ID that a quorum of the nodes has under the key; nil if none has.
-    public func holder(of key: some ResourceConvertible) -> String? {
+    public func holder(of key: some Redlock.ResourceConvertible) -> String? {
         var votes: [String: Int] = [:]
         for case let found? in keys(of: key) { votes[found.ownerID, default: 0] += 1 }
         return votes.first { $0.value >= count / 2 + 1 }?.key
     }
 
     /// Whether any node has the key.
-    public func hasKey(_ key: some ResourceConvertible) -> Bool { keys(of: key).contains { $0 != nil } }
+    public func hasKey(_ key: some Redlock.ResourceConvertible) -> Bool { keys(of: key).contains { $0 != nil } }
 
     /// How many instances of `Redlock` are subscribed to the key on at least one node: their callers wait for its release. A leader
     /// counts too. To test an order, use ``queueLength(of:)``.
-    public func waiters(for key: some ResourceConvertible) -> Int {
+    public func waiters(for key: some Redlock.ResourceConvertible) -> Int {
         let channel = Channel.name(of: key.lockResource.bytes)
         return state.withLock { state in
             Set(
@@ -130,7 +130,7 @@ extension InMemoryNodes {
     /// How many requests have an entry in the wait queue of a key on every node that works. Only the first request of an instance of
     /// `Redlock` has one, and none while that instance holds the lock exclusively: its other tasks queue in the process. Requests that were made
     /// at the same instant of a ``ManualClock`` have no order.
-    public func queueLength(of key: some ResourceConvertible) -> Int {
+    public func queueLength(of key: some Redlock.ResourceConvertible) -> Int {
         let refusing = state.withLock { $0.nodes.map { !$0.stored.errors.isEmpty } }
         return indices.filter { self[$0].answers && !refusing[$0] }.map { self[$0].queueLength(of: key.lockResource) }
             .min() ?? 0
@@ -173,7 +173,7 @@ extension InMemoryNodes {
 
 extension InMemoryNodes {
     /// Deletes a key on all nodes, as somebody with `redis-cli` might. The holder learns of it with its next renewal.
-    public func takeAway(_ key: some ResourceConvertible) {
+    public func takeAway(_ key: some Redlock.ResourceConvertible) {
         let key = key.lockResource
         change { state, _ in
             for node in state.nodes.indices { state.nodes[node].delete(ResourceKey(bytes: key.bytes)) }
@@ -184,7 +184,7 @@ extension InMemoryNodes {
     ///
     /// - Returns: The owner ID of that process, as in ``holder(of:)``.
     @discardableResult
-    public func occupy(_ key: some ResourceConvertible, for time: Duration) -> String {
+    public func occupy(_ key: some Redlock.ResourceConvertible, for time: Duration) -> String {
         let key = key.lockResource
         let ownerID = Self.newOwnerID()
         change { state, now in
@@ -203,7 +203,7 @@ extension InMemoryNodes {
 
 extension InMemoryNode {
     /// Deletes a key on this node alone.
-    public func takeAway(_ key: some ResourceConvertible) {
+    public func takeAway(_ key: some Redlock.ResourceConvertible) {
         let key = key.lockResource
         nodes.change(index) { node, _ in node.delete(ResourceKey(bytes: key.bytes)) }
     }
@@ -212,7 +212,7 @@ extension InMemoryNode {
     ///
     /// - Returns: The owner ID of that process.
     @discardableResult
-    public func occupy(_ key: some ResourceConvertible, for time: Duration) -> String {
+    public func occupy(_ key: some Redlock.ResourceConvertible, for time: Duration) -> String {
         let key = key.lockResource
         let ownerID = InMemoryNodes.newOwnerID()
         nodes.change(index) { node, now in node.occupy(key.bytes, ownerID: ownerID, for: time, at: now) }

@@ -46,11 +46,13 @@ struct IsolationTests {
         }
     }
 
-    /// The hard case: a function without an actor of its own, whose bodies would not go to the actor by themselves.
+    /// A function without an actor of its own, written as the guide advises.
     private static func lock(
-        by call: Call, _ redlock: Redlock, _ connection: Connection, on worker: Worker
+        by call: Call, _ redlock: Redlock, _ connection: Connection, on worker: Worker,
+        isolation: isolated (any Actor)? = #isolation
     ) async throws {
         func execute() async {
+            _ = isolation
             worker.preconditionIsolated()
             await Task.yield()
             worker.preconditionIsolated()

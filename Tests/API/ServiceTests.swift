@@ -25,10 +25,10 @@ struct ServiceTests {
 
     @Test("run shuts the instance down at its signal, or when it is cancelled", arguments: [false, true])
     func run(hasSignal: Bool) async throws {
-        let service = Task { hasSignal ? await redlock.run(until: signal.wait) : try await redlock.run() }
+        let service = Task { await redlock.run(until: signal.wait) }
         try await redlock.withLock("r") { _ in }
         if hasSignal { signal.send() } else { service.cancel() }
-        try await service.value
+        await service.value
         let error = await #expect(throws: RedlockError.self) { try await redlock.withLock("r") { _ in } }
         #expect(error?.code == .shutDown)
     }

@@ -1,44 +1,46 @@
-/// How often a run of a job is tried, and how long and how late it may be. Give all processes the same policy.
-public struct JobPolicy: Hashable, Sendable {
-    package static let attemptLimits = 1...1_000_000
-    package static let delayLimits = Duration.milliseconds(1) ... .seconds(366 * 86_400)
-    package static let timeLimits = Duration.seconds(1) ... .seconds(366 * 86_400)
+extension Redlock {
+    /// How often a run of a job is tried, and how long and how late it may be. Give all processes the same policy.
+    public struct JobPolicy: Hashable, Sendable {
+        package static let attemptLimits = 1...1_000_000
+        package static let delayLimits = Duration.milliseconds(1) ... .seconds(366 * 86_400)
+        package static let timeLimits = Duration.seconds(1) ... .seconds(366 * 86_400)
 
-    /// How often a run may fail, over all processes: 1 to 1,000,000. An attempt that is cancelled or shut down does not count.
-    public var attempts: Int
-    /// The pause after the first failure: 1 ms to 366 days. It doubles with each further failure, six times at most.
-    public var retryDelay: Duration
-    /// How long an attempt may take: 1 s to 366 days; nil for no limit.
-    ///
-    /// After this time the body is cancelled, and the attempt has failed. The lock is renewed until the body has stopped, so that no other
-    /// attempt runs beside it. Only ``Redlock/Configuration/maximumHold`` takes the lock from a body that ignores cancellation.
-    public var timeLimit: Duration?
-    /// How long after its due time the first attempt at a run may begin: 1 s to 366 days; nil for until the next run is due.
-    public var startingDeadline: Duration?
+        /// How often a run may fail, over all processes: 1 to 1,000,000. An attempt that is cancelled or shut down does not count.
+        public var attempts: Int
+        /// The pause after the first failure: 1 ms to 366 days. It doubles with each further failure, six times at most.
+        public var retryDelay: Duration
+        /// How long an attempt may take: 1 s to 366 days; nil for no limit.
+        ///
+        /// After this time the body is cancelled, and the attempt has failed. The lock is renewed until the body has stopped, so that no other
+        /// attempt runs beside it. Only ``Redlock/Configuration/maximumHold`` takes the lock from a body that ignores cancellation.
+        public var timeLimit: Duration?
+        /// How long after its due time the first attempt at a run may begin: 1 s to 366 days; nil for until the next run is due.
+        public var startingDeadline: Duration?
 
-    /// Creates a policy. A value out of its range is an error of the call that uses it.
-    public init(
-        attempts: Int = 3, retryDelay: Duration = .seconds(5), timeLimit: Duration? = nil,
-        startingDeadline: Duration? = nil
-    ) {
-        self.attempts = attempts
-        self.retryDelay = retryDelay
-        self.timeLimit = timeLimit
-        self.startingDeadline = startingDeadline
-    }
+        /// Creates a policy. A value out of its range is an error of the call that uses it.
+        public init(
+            attempts: Int = 3, retryDelay: Duration = .seconds(5), timeLimit: Duration? = nil,
+            startingDeadline: Duration? = nil
+        ) {
+            self.attempts = attempts
+            self.retryDelay = retryDelay
+            self.timeLimit = timeLimit
+            self.startingDeadline = startingDeadline
+        }
 
-    /// What is wrong with the policy; nil if nothing is.
-    var problem: String? {
-        guard Self.attemptLimits.contains(attempts) else {
-            return "attempts is \(attempts); it must be from 1 to 1000000"
+        /// What is wrong with the policy; nil if nothing is.
+        var problem: String? {
+            guard Self.attemptLimits.contains(attempts) else {
+                return "attempts is \(attempts); it must be from 1 to 1000000"
+            }
+            guard Self.delayLimits.contains(retryDelay) else {
+                return "retryDelay is \(retryDelay); it must be from 1 ms to 366 days"
+            }
+            for case (let name, let time?) in [("timeLimit", timeLimit), ("startingDeadline", startingDeadline)]
+            where !Self.timeLimits.contains(time) {
+                return "\(name) is \(time); it must be from 1 second to 366 days"
+            }
+            return nil
         }
-        guard Self.delayLimits.contains(retryDelay) else {
-            return "retryDelay is \(retryDelay); it must be from 1 ms to 366 days"
-        }
-        for case (let name, let time?) in [("timeLimit", timeLimit), ("startingDeadline", startingDeadline)]
-        where !Self.timeLimits.contains(time) {
-            return "\(name) is \(time); it must be from 1 second to 366 days"
-        }
-        return nil
     }
 }

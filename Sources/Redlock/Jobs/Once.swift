@@ -23,8 +23,8 @@ extension Redlock {
     ///   - memory: For how long the nodes remember the run after its last attempt: 1 s to 366 days. Default: one day. The run of a
     ///     schedule is remembered at least until the next one is due, and the job's last success until there is another.
     ///   - policy: The number of attempts, and their limits.
-    ///   - isolation: The actor that `body` runs on. Default: the caller's.
-    ///   - body: The work. It must heed cancellation. The first 200 bytes of the description of its error are stored on the nodes.
+    ///   - isolation: The caller's actor. Keep the default.
+    ///   - body: The work. It must respond to cancellation. The first 200 bytes of the description of its error are stored on the nodes.
     /// - Returns: The value that `body` returned; nil if the run had succeeded before, or is skipped because it is too late for it.
     /// - Throws: The same as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``; `CancellationError` if `body` returned after its caller was
     ///   cancelled; or ``RedlockError`` with the code `timeLimitExceeded`, `attemptsExhausted`, or `notRemembered` if no quorum has stored the success within one TTL.
@@ -33,7 +33,7 @@ extension Redlock {
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, run: ScheduledRun,
         ttl: Duration = Redlock.defaultTTL, waitingUpTo wait: Duration = .zero,
         rememberedFor memory: Duration = .seconds(86_400), policy: JobPolicy = JobPolicy(),
-        isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<Held>) async throws -> Value
+        isolation: isolated (any Actor)? = #isolation, _ body: @concurrent (JobRun<Held>) async throws -> Value
     ) async throws -> Value? {
         var request = try JobRequest(
             resource.lockResource, run: run, ttl: ttl, memory: memory, policy: policy, configuration: configuration)
@@ -77,7 +77,7 @@ extension Redlock {
     }
 }
 
-extension Lease {
+extension Redlock.Lease {
     fileprivate var endedEarly: RedlockError {
         RedlockError(.lost, "the lease ended before the work did", resource: resource)
     }

@@ -10,8 +10,10 @@ extension Redlock {
     /// Runs `body` once for each due time of the schedule, in one of the processes that call this. It never returns by itself.
     ///
     /// ```swift
-    /// try await redlock.runOnSchedule("report", .cron("0 3 * * *", timeZone: "Europe/Berlin")) { run in
-    ///     try await report(named: run.name)
+    /// try await redlock.withWaitsEnding(when: gracefulShutdown) {
+    ///     try await redlock.runOnSchedule("report", .cron("0 3 * * *", timeZone: "Europe/Berlin")) { run in
+    ///         try await report(named: run.name)
+    ///     }
     /// }
     /// ```
     ///
@@ -27,13 +29,13 @@ extension Redlock {
     ///   - kind: `.exclusive` or `.fenced`.
     ///   - ttl: How long the job is blocked by a process that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
     ///   - policy: The number of attempts, and their limits.
-    ///   - isolation: The actor that `body` runs on. Default: the caller's.
-    ///   - body: The work. It must heed cancellation. The first 200 bytes of the description of its error are stored on the nodes.
+    ///   - isolation: The caller's actor. Keep the default.
+    ///   - body: The work. It must respond to cancellation. The first 200 bytes of the description of its error are stored on the nodes.
     /// - Throws: `CancellationError`; or ``RedlockError`` with the code `accessDenied`, `shutDown`, `alreadyHeld` or `invalidArgument`.
     public func runOnSchedule<Held>(
         _ resource: some ResourceConvertible, _ schedule: Schedule, _ kind: LockKind<Held>,
         ttl: Duration = Redlock.defaultTTL, policy: JobPolicy = JobPolicy(),
-        isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<Held>) async throws -> Void
+        isolation: isolated (any Actor)? = #isolation, _ body: @concurrent (JobRun<Held>) async throws -> Void
     ) async throws {
         let timetable = try Timetable(schedule)
         let start = driver.clock.wallMilliseconds

@@ -1,39 +1,46 @@
 package import RedlockJobs
 
-/// One run of a job, such as `v42` or `2026-12-01T03:00Z`.
-///
-/// All processes must give one run the same name. ``Schedule/dueRun(on:)`` derives it from a schedule and the clock.
-public struct ScheduledRun: Sendable {
-    let run: Run
+extension Redlock {
+    /// One run of a job, such as `v42` or `2026-12-01T03:00Z`.
+    ///
+    /// All processes must give one run the same name. ``Schedule/dueRun(on:)`` derives it from a schedule and the clock.
+    public struct ScheduledRun: Sendable {
+        let run: Run
 
-    /// The name. With a schedule, it is the due time in UTC.
-    public var name: String { run.name }
-    /// When the run is due, as the time since 1970; nil without a schedule.
-    public var dueTime: Duration? { run.times.map { .milliseconds($0.last) } }
+        /// The name. With a schedule, it is the due time in UTC.
+        public var name: String { run.name }
+        /// When the run is due, as the time since 1970; nil without a schedule.
+        public var dueTime: Duration? { run.times.map { .milliseconds($0.last) } }
 
-    /// Creates a run from its name: 1 to 128 bytes of UTF-8.
-    public init(_ name: String) { run = Run(name: name) }
+        /// Creates a run from its name: 1 to 128 bytes of UTF-8.
+        public init(_ name: String) { run = Run(name: name) }
 
-    package init(_ run: Run) { self.run = run }
+        package init(_ run: Run) { self.run = run }
 
-    init(_ times: DueTimes) { run = Run(name: Self.name(at: times.last), times: times) }
+        init(_ times: DueTimes) { run = Run(name: Self.name(at: times.last), times: times) }
 
-    /// Milliseconds since 1970 as `2026-12-01T03:00Z`; with seconds if they are not zero.
-    package static func name(at milliseconds: Int64) -> String {
-        func twoDigits(_ number: Int64) -> String { (number < 10 ? "0" : "") + String(number) }
-        let seconds = milliseconds / 1_000
-        let date = CivilDate(days: seconds / 86_400)
-        let clock = [seconds / 3_600 % 24, seconds / 60 % 60] + (seconds % 60 == 0 ? [] : [seconds % 60])
-        return
-            "\(date.year)-\(twoDigits(date.month))-\(twoDigits(date.day))T\(clock.map(twoDigits).joined(separator: ":"))Z"
+        /// Milliseconds since 1970 as `2026-12-01T03:00Z`; with seconds if they are not zero.
+        package static func name(at milliseconds: Int64) -> String {
+            func twoDigits(_ number: Int64) -> String { (number < 10 ? "0" : "") + String(number) }
+            let seconds = milliseconds / 1_000
+            let date = CivilDate(days: seconds / 86_400)
+            let clock = [seconds / 3_600 % 24, seconds / 60 % 60] + (seconds % 60 == 0 ? [] : [seconds % 60])
+            return
+                "\(date.year)-\(twoDigits(date.month))-\(twoDigits(date.day))T\(clock.map(twoDigits).joined(separator: ":"))Z"
+        }
     }
 }
 
-extension ScheduledRun: Hashable, CustomStringConvertible {
+extension Redlock.ScheduledRun: Hashable, CustomStringConvertible {
     /// Whether the names are the same.
-    public static func == (one: ScheduledRun, other: ScheduledRun) -> Bool { one.name == other.name }
+    public static func == (one: Redlock.ScheduledRun, other: Redlock.ScheduledRun) -> Bool { one.name == other.name }
     /// Hashes the name.
     public func hash(into hasher: inout Hasher) { hasher.combine(name) }
     /// The name.
     public var description: String { name }
+}
+
+extension Redlock.ScheduledRun: ExpressibleByStringInterpolation {
+    /// Creates a run from its name, as in `run: "v42"`.
+    public init(stringLiteral name: String) { self.init(name) }
 }

@@ -29,14 +29,11 @@ struct Telemetry: Service {
     }
 
     private static func level(of event: Redlock.Event) -> Logger.Level {
-        switch event.kind {
-        case .lost, .runFailed: .error
-        case .runSkipped: .warning
-        case .dropped, .atRisk, .nodeDisconnected, .nodeQuarantined, .nodeUnverified, .nodeEvicts, .nodeExpiresEarly,
-            .sameServer:
-            .warning
-        case .nodeConnected, .nodeQuarantineEnded: .info
-        default: .debug
+        switch event.severity {
+        case .debug: .debug
+        case .info: .info
+        case .warning: .warning
+        case .error: .error
         }
     }
 }

@@ -1,0 +1,26 @@
+extension Redlock.Event {
+    /// How much an event matters to an operator. The cases have the names of the levels of swift-log, and are in ascending order.
+    public enum Severity: Comparable, Hashable, Sendable {
+        /// A step of ordinary locking or waiting. There can be many per second.
+        case debug
+        /// A run of a job has begun or ended in order, or a problem is over.
+        case info
+        /// Something is wrong with a node, a lease or a schedule, and locking goes on.
+        case warning
+        /// Work has failed or was stopped, or a request has failed for another reason than contention.
+        case error
+    }
+
+    /// The level at which to log the event. On healthy nodes, requests and waiting leaders cause only ``Severity/debug`` events.
+    public var severity: Severity {
+        switch kind {
+        case .queued, .attempt, .vote, .fencingTokenRaised, .retry, .acquired, .renewed, .repaired, .released: .debug
+        case .refused: [.heldByAnother, .cancelled, .shutDown].contains(code) ? .debug : .error
+        case .runSucceeded: code == nil ? .info : .error
+        case .runStarted, .runDelayed, .runInterrupted, .recovered, .nodeConnected, .nodeAnswers, .nodeQuarantineEnded:
+            .info
+        case .lost, .runFailed, .noProgress: .error
+        default: .warning
+        }
+    }
+}
