@@ -108,9 +108,9 @@ package enum Limits {
     /// For how long a replica that has left may be about to replace its primary. Redis waits as long for it (`repl-backlog-ttl`).
     static let missingReplicaMemory = Nanoseconds.seconds(3_600)
 
-    /// The ``RecentReleases`` of one node: their number, and the time between the first and the last. Older keys are left to their TTL.
-    static let recentReleases = 16_384
-    static let recentReleaseAge = Nanoseconds.seconds(10)
+    /// The ``RecentWrites`` of one node: their number, and the time between the first and the last. Older keys are left to their TTL.
+    static let recentWrites = 16_384
+    static let recentWriteAge = Nanoseconds.seconds(10)
 
     /// How many elements a reused array keeps capacity for after a large batch.
     @usableFromInline package static let keptElements = 1_024

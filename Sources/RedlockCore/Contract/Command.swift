@@ -64,8 +64,6 @@ package struct Command: Hashable, Sendable {
     var isRepair: Bool { if case .verb(.repair) = operation { true } else { false } }
     package var isRelease: Bool { if case .verb(.release) = operation { true } else { false } }
 
-    var isRecordChange: Bool { if case .replaceRecord = operation { true } else { false } }
-
     /// Whether a node's answer is a vote. A node whose clock or role has changed must not vote, so the client checks
     /// both before such a command.
     var isVote: Bool { !isRelease && !isRepair }

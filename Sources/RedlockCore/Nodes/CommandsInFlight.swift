@@ -35,7 +35,11 @@ struct CommandsInFlight: Sendable {
         let first = includingTimedOut ? 0 : timedOut
         return (first..<all.count).contains { index in
             let isAwaited = index >= timedOut && all[index].broadcast != nil
-            return all[index].command.isRelease ? !isAwaited : all[index].command.isRecordChange
+            return switch all[index].command.operation {
+            case .verb(.release), .write: !isAwaited
+            case .replaceRecord: true
+            default: false
+            }
         }
     }
 

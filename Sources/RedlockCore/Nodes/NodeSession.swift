@@ -7,7 +7,7 @@ struct NodeSession: Sendable {
     /// Commands that wait for the first connection, or for a ``Confirmation``. They were never sent, so they were never applied.
     private var queued = Deque<PendingCommand>()
     private(set) var owed = OwedReleases()
-    private(set) var recentReleases = RecentReleases()
+    private(set) var recentWrites = RecentWrites()
     private var probedAt = Instant.distantPast
     /// Whether the next probe reads back a record that this client has written.
     private var isReadingBack = false
@@ -45,7 +45,7 @@ struct NodeSession: Sendable {
     ///
     /// - Parameter includingLate: Whether a release that has timed out is awaited too, because the link may still hold it back.
     func awaitsReleases(includingLate: Bool) -> Bool {
-        let awaitsReplication = recentReleases.watchEnd != nil
+        let awaitsReplication = recentWrites.watchEnd != nil
         if awaitsReplication { return true }
         let awaitsLate = includingLate && owed.hasTriesLeft
         if awaitsLate, owed.count > 0 { return true }
@@ -141,22 +141,24 @@ extension NodeSession {
         }
     }
 
-    /// Remembers a release that the server has carried out or refused; see ``RecentReleases``.
-    mutating func remember(_ release: PendingCommand.Content, in batch: borrowing Batch) {
-        recentReleases.add(release, at: batch.now)
+    /// Remembers a write that the server has carried out or refused; see ``RecentWrites``.
+    mutating func remember(_ write: PendingCommand.Content, in batch: borrowing Batch) {
+        recentWrites.add(write, at: batch.now)
         guard trust.hasReplicas else { return }
-        recentReleases.watchEnd = batch.now + batch.policy.times.reaction
+        recentWrites.watchEnd = batch.now + batch.policy.times.reaction
         if batch.isShuttingDown { hurryProbe(at: batch.context) }
     }
 
-    /// Returns the recent releases, to be sent to a server that may not have had them.
-    mutating func repeatReleases(at context: borrowing Context) -> [Command] {
-        recentReleases.watchEnd = nil
+    /// Returns the recent writes, to be sent to a server that may not have had them.
+    mutating func repeatWrites(at context: borrowing Context) -> [Command] {
+        recentWrites.watchEnd = nil
         var commands: [Command] = []
-        while var release = recentReleases.takeOldest() {
-            // The new server may lack the script, and learns it from the first release.
-            release.scriptMode = commands.isEmpty ? .source : .digest
-            commands.append(track(release, at: context))
+        // The new server may lack the script, and learns it from the first release.
+        var hasScript = false
+        while var command = recentWrites.takeOldest() {
+            command.scriptMode = hasScript ? .digest : .source
+            hasScript = hasScript || command.isRelease
+            commands.append(track(command, at: context))
         }
         return commands
     }
@@ -305,7 +307,7 @@ extension NodeSession {
         -> Command?
     {
         let recordChange = trust.observe(facts, isHandshake: isHandshake, askedAt: askedAt, into: &batch)
-        if trust.confirmation.hasEvidence { recentReleases.watchEnd = nil }
+        if trust.confirmation.hasEvidence { recentWrites.watchEnd = nil }
         return recordChange
     }
 
@@ -345,7 +347,7 @@ extension NodeSession {
     /// Whether the server is probed and confirmed although no vote is being sent.
     @inline(__always)
     private func isWatched(isHolding: Bool) -> Bool {
-        isHolding || isStalled || hasQueued || recentReleases.watchEnd != nil
+        isHolding || isStalled || hasQueued || recentWrites.watchEnd != nil
     }
 
     /// When this session next needs ``handleTimer(at:isHolding:receivedUntil:)``. `isHolding`: this client holds a lease.
@@ -354,7 +356,7 @@ extension NodeSession {
         var deadline = min(dialer.deadline, inFlight.silenceDeadline(policy))
         deadline = min(deadline, inFlight.nextTimeout)
         deadline = min(deadline, trust.deadline(policy))
-        if let end = recentReleases.watchEnd { deadline = min(deadline, end) }
+        if let end = recentWrites.watchEnd { deadline = min(deadline, end) }
         if isWatched(isHolding: isHolding) {
             deadline = min(deadline, confirmationDeadline(policy))
             deadline = min(deadline, probeDeadline(interval: policy.probeInterval, policy: policy))
@@ -377,7 +379,7 @@ extension NodeSession {
         }
         if trust.endQuarantineIfOver(at: context.now) { return .quarantineOver }
         if trust.confirmation.timeout <= receivedUntil { return .confirmationTimedOut }
-        if let end = recentReleases.watchEnd, end <= context.now { recentReleases.watchEnd = nil }
+        if let end = recentWrites.watchEnd, end <= context.now { recentWrites.watchEnd = nil }
         let isWatched = isWatched(isHolding: isHolding)
         if isWatched, confirmationDeadline(context.policy) <= context.now { return .beginConfirmation }
         if dialer.phase != .closed, let alias = trust.alias, alias.until <= context.now { return .resolveAlias }

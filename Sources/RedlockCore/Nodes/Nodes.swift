@@ -178,14 +178,14 @@ extension Nodes {
         recoveryEnd = max(recoveryEnd, sessions[node].trust.memory.recoveryEnd(batch.policy))
         post(.availabilityChanged, of: node)
         guard hasLostData(node, since: before.changeSeenAt) else { return }
-        let releases = sessions[node].repeatReleases(at: batch.context)
-        batch.send(releases, to: node)
+        let writes = sessions[node].repeatWrites(at: batch.context)
+        batch.send(writes, to: node)
         post(.keysShortened(by: .forever), of: node)
     }
 
-    /// Makes the probes due that a shutdown waits for; see ``RecentReleases``.
+    /// Makes the probes due that a shutdown waits for; see ``RecentWrites``.
     mutating func hurryProbes(at context: borrowing Context) {
-        for node in all where sessions[node].recentReleases.watchEnd != nil { sessions[node].hurryProbe(at: context) }
+        for node in all where sessions[node].recentWrites.watchEnd != nil { sessions[node].hurryProbe(at: context) }
     }
 }
 
@@ -375,7 +375,8 @@ extension Nodes {
             return true
         case .verb(.acquire) where answer.errorKind == .denied: acquireDenials.recordDenial(by: node, at: batch.now)
         case .verb(.acquire): acquireDenials.recordAcceptance(by: node)
-        case .verb(.release(.nothing)) where batch.policy.parameters.quarantines && answer.vote != .missing:
+        case .verb(.release(.nothing)) where batch.policy.parameters.quarantines && answer.vote != .missing,
+            .write where batch.policy.parameters.quarantines:
             sessions[node].remember(sent.content, in: batch)
         default: break
         }

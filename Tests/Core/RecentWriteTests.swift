@@ -3,7 +3,7 @@ import Testing
 @testable import RedlockCore
 
 /// How a release reaches the server that takes over.
-struct RecentReleaseTests {
+struct RecentWriteTests {
     /// Plays a script to a holder, on a primary with one replica.
     private func play(script: (Script, LockID) -> Void) {
         QuarantineTests.play({ $0.confirmed = NodeSet(0) }) { stage in
@@ -58,12 +58,30 @@ struct RecentReleaseTests {
     @Test("Releases are limited in number and in age")
     func limits() {
         func kept(of count: Int, apart: Nanoseconds) -> Int {
-            var releases = RecentReleases()
+            var releases = RecentWrites()
             let release = PendingCommand.Content(Command(.verb(.release()), key: [1], ownerID: .anonymous))
             for index in 0..<Int64(count) { releases.add(release, at: Instant(nanoseconds: 0) + apart * index) }
             return Array(AnyIterator { releases.takeOldest() }).count
         }
-        #expect(kept(of: Limits.recentReleases + 1, apart: .zero) == Limits.recentReleases)
-        #expect(kept(of: 5, apart: Limits.recentReleaseAge) == 2)
+        #expect(kept(of: Limits.recentWrites + 1, apart: .zero) == Limits.recentWrites)
+        #expect(kept(of: 5, apart: Limits.recentWriteAge) == 2)
+    }
+
+    @Test("The outcome of a run reaches the new server, before the release")
+    func outcome() {
+        play { script, lock in
+            let write = Command(
+                .write(VersionedValue(version: 3, text: "done"), milliseconds: nil), key: [1], ownerID: .anonymous)
+            _ = script.adminRequest(.send([write]))
+            script.reply(0, .granted)
+            script.release(lock)
+            script.reply(0, .released)
+            let before = script.sent(0).count
+            script[server: 0] = Script.Server(name: "replica")
+            script.run(for: .seconds(2))
+            let repeated = script.sent(0).dropFirst(before).filter { $0.isRelease || $0.operation == write.operation }
+            #expect(repeated.map(\.isRelease) == [false, true])
+            #expect(repeated.last?.scriptMode == .source)
+        }
     }
 }
