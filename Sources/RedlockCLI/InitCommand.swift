@@ -15,7 +15,8 @@ enum InitCommand {
         options: NodeOptions.options + [.init("dry-run", help: "change nothing; print the SQL")],
         notes: """
             It declares the nodes empty, unless clients have used any of them. Never run
-            it after a loss of data. On SQL servers it also creates the table.
+            it after a loss of data. On SQL servers it also creates the table, or safely
+            repairs one that was emptied.
             exit: 0 done, 69 a node is in use or was not prepared, 64 wrong arguments
             example: redlock init --node redis://a --node redis://b --node redis://c
             """,
@@ -42,7 +43,13 @@ enum InitCommand {
                 return true
             }
             guard let outcome = address.reportingFailure({ try SQLTable.make(at: address) }) else { return false }
-            Console.say("\(address): the table redlock \(outcome == .made ? "was created" : "is there already")")
+            let state =
+                switch outcome {
+                case .made: "was created"
+                case .found: "is there already"
+                case .repaired: "had been emptied, and is repaired; new locks wait for a quarantine"
+                }
+            Console.say("\(address): the table redlock \(state)")
             return true
         }
         #endif

@@ -23,6 +23,8 @@ package struct NodeAddress: Hashable, Sendable {
     package var schema: String?
     /// Nil for a connection without TLS. For stores other than Redis: nil for what their client library does by itself.
     package var tls: TLSSettings?
+    /// For MySQL without ``tls``: whether to encrypt if the server offers it.
+    package var prefersTLS = false
     /// Options of the URL that libpq gets as they are.
     package var libpqOptions: [String: String] = [:]
     /// The names of the URL's options that are meant for other clients.

@@ -37,9 +37,7 @@ extension Handshake {
 
     private static func unfitness(problem: String?, version: String?) -> String? {
         if let problem { return "it takes no locks: \(problem.excerpt())" }
-        guard let version else {
-            return "the table redlock lacks its version row; drop it, and run `redlock init`"
-        }
+        guard let version else { return SQLServer.versionRowMissing }
         guard version != SQLServer.tableVersion else { return nil }
         return "the table redlock has another version's format; this client needs '\(SQLServer.tableVersion)'"
     }

@@ -8,6 +8,7 @@ struct SQLServer {
     static let tableVersion = "redlock table version 2"
     /// Without the key, two clients could each insert a row for one lock.
     static let keyMissing = "the table redlock lacks its primary key; ALTER TABLE redlock ADD PRIMARY KEY (resource)"
+    static let versionRowMissing = "the table redlock has been emptied; `redlock init` repairs it"
     static let locked =
         "another session has locked the row or the table for too long; if it is a backup, leave the table redlock out of it"
 

@@ -7,6 +7,8 @@ package enum SQLTable {
         case made
         /// It was there, and is of this version.
         case found
+        /// It had been emptied. Clients treat it as restored from a backup, because holders may still rely on the deleted rows.
+        case repaired
     }
 
     /// Why the table could not be made or changed.
@@ -28,9 +30,16 @@ package enum SQLTable {
 
     /// Makes the table unless it is there. Blocks for ``timeoutSeconds`` at most at each step.
     package static func make(at address: NodeAddress) throws(Failure) -> Outcome {
-        let outcome = try open(address).make()
-        try checkPrimary(at: address)
-        return outcome
+        let table = try open(address)
+        let outcome = try table.make()
+        do {
+            try checkPrimary(at: address)
+            return outcome
+        } catch {
+            guard error.description == SQLServer.versionRowMissing else { throw error }
+            try table.restoreVersionRow()
+            return .repaired
+        }
     }
 
     /// Throws if the server would give a client no locks.
@@ -74,6 +83,9 @@ protocol BlockingTable {
     var clock: String { get }
 
     func make() throws(SQLTable.Failure) -> SQLTable.Outcome
+
+    /// Inserts the version row with the mark of a restore, unless another process was first.
+    func restoreVersionRow() throws(SQLTable.Failure)
 
     @discardableResult
     func run(_ statement: String) throws(SQLTable.Failure) -> SQLResult

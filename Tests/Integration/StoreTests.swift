@@ -229,32 +229,14 @@ struct SQLNodeTests {
         #expect(server.keyCount == 0)
     }
 
-    @Test(
-        "With an authority in its URL, a server must have a certificate of it for the host",
-        arguments: SQLStore.allCases
-    )
-    func tls(on store: SQLStore) async throws {
-        let folder = try TemporaryFolder()
-        let certificates = try LocalCertificates(in: folder.path)
-        let pair = try certificates.make("server", for: "IP:127.0.0.1")
-        try ServerProcess.handOver(folder.path)
-        let server = try await store.start(
-            settings: store(
-                postgreSQL: [
-                    "-c", "ssl=on", "-c", "ssl_cert_file=\(pair.certificate)", "-c", "ssl_key_file=\(pair.key)",
-                ],
-                mariaDB: ["--ssl-cert=\(pair.certificate)", "--ssl-key=\(pair.key)"]))
+    @Test("init repairs an emptied table, which then has the quarantine of a restore", arguments: SQLStore.allCases)
+    func emptiedTable(on store: SQLStore) async throws {
+        let server = try await store.start().declaredEmpty()
+        try server.administrate("DELETE FROM redlock")
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("`redlock init` repairs it"))
         try await server.declaredEmpty()
-        let url = "\(server.url)?ca=\(certificates.authority)"
-        let redlock = try Redlock.patient([url])
-        await (try redlock.acquire("resource", ttl: Self.ttl)).release()
-        await redlock.shutdown()
-        #expect(try await Redlock.firstAnswer(of: "\(server.url)?sslmode=require") == "granted")
-        #expect(try await Redlock.firstAnswer(of: "\(server.url)?sslmode=require&ca=/nowhere") != "granted")
-        let other = try Redlock.patient([url.replacing("127.0.0.1", with: "localhost")])
-        let error = await #expect(throws: RedlockError.self) { try await other.acquire("resource", ttl: Self.ttl) }
-        #expect(error?.votes.first?.detail.contains("certificate") == true, "\(error?.description ?? "")")
-        await other.shutdown()
+        #expect(try server.administrate("SELECT holder FROM redlock") == "restored")
+        #expect(try await Redlock.firstAnswer(of: server.url).hasPrefix("quarantined"))
     }
 
     #if PostgreSQL

@@ -64,8 +64,8 @@ extension Probe {
         return [
             NodeFacts.Remark(
                 seen: "several of its hosts accept writes",
-                risk: "Clients that reach different hosts get the same lock.",
-                change: "Name only one primary and its standbys. Give independent servers a URL each.")
+                risk: "A new client that reaches only the former primary gets locks that others hold.",
+                change: "Stop the former primary, or make it a standby.")
         ]
     }
 

@@ -60,6 +60,10 @@ extension NodeAddress {
         let hasTLSOption = settings != TLSSettings() || options[.acceptAnyCertificate] != nil || wishes.contains(true)
         guard parts.scheme.requiresTLS || hasTLSOption || modes.contains(where: \.requiresTLS) else {
             if store == .postgreSQL { libpqOptions["sslmode"] = modes.first?.rawValue }
+            prefersTLS = modes.contains { $0 != .disable }
+            guard !prefersTLS || URLOption.tlsMode.stores.contains(store) else {
+                throw options.error("\(store.name) cannot negotiate TLS; write ssl=true or ssl=false")
+            }
             return
         }
         guard modes.allSatisfy(\.requiresTLS) else {
@@ -79,7 +83,9 @@ extension NodeAddress {
         }
         settings.acceptsAnyCertificate = !verifies
         tls = settings
-        let verifiesOnlyAuthority = mayIgnoreName && verifies || modes.first == .verifyCA && verifiesName == nil
+        let asksForName =
+            verifiesName == true || settings.serverName != nil || namesVerification && modes.contains(.verifyFull)
+        let verifiesOnlyAuthority = mayIgnoreName && verifies || modes.first == .verifyCA && !asksForName
         if store == .postgreSQL, verifiesOnlyAuthority { libpqOptions["sslmode"] = TLSMode.verifyCA.rawValue }
     }
 }

@@ -82,8 +82,8 @@ internal import RedlockPlatform
         // A link has its own deadlines.
         if blocks { set(MYSQL_OPT_READ_TIMEOUT, UInt32(SQLTable.timeoutSeconds)) }
         set(MYSQL_OPT_LOCAL_INFILE, 0 as UInt32)
-        // Later versions of the library have other defaults.
-        set(MYSQL_OPT_SSL_ENFORCE, (address.tls == nil ? 0 : 1) as Int8)
+        // Later versions of the library have other defaults. Despite its name, ENFORCE accepts a server without TLS.
+        set(MYSQL_OPT_SSL_ENFORCE, (address.tls != nil || address.prefersTLS ? 1 : 0) as Int8)
         set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, (address.tls?.acceptsAnyCertificate == false ? 1 : 0) as Int8)
         guard let tls = address.tls else { return }
         if let file = tls.authorities { _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_SSL_CA, file) }

@@ -23,6 +23,12 @@ struct MySQLTable: BlockingTable {
         return .made
     }
 
+    func restoreVersionRow() throws(SQLTable.Failure) {
+        try run(
+            "INSERT IGNORE INTO redlock (resource, token, expires, holder) "
+                + "VALUES ('', '\(SQLServer.tableVersion)', '1970-01-01', 'restored')")
+    }
+
     /// `FORCE INDEX` fails on a view, by which another user could run code as this one.
     func liveKeys(from start: [UInt8], limit: Int) throws(SQLTable.Failure) -> SQLResult {
         try run(

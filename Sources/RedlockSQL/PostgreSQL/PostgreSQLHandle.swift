@@ -4,8 +4,8 @@ internal import RedlockIO
 internal import RedlockPlatform
 internal import RedlockCore
 
-/// An open connection of libpq. It is closed with its last reference.
-@safe final class PostgreSQLHandle {
+/// An open connection of libpq. It is closed with its last reference. One thread at a time uses it.
+@safe final class PostgreSQLHandle: @unchecked Sendable {
     let pointer: OpaquePointer
     /// A handle is made right after the name lookup.
     let resolvedAt = BootClock.nanoseconds
@@ -14,39 +14,15 @@ internal import RedlockCore
 
     deinit { unsafe libpq.PQfinish(pointer) }
 
-    /// How long one of several hosts may be silent before the next one is tried, in milliseconds.
-    private static let hostTimeout: Int32 = 400
     private static let timedOut = DialFailure("connection timed out")
     private static let timeout = Int32(SQLTable.timeoutSeconds) * 1_000
 
-    /// Connects to the first host that accepts writes. It blocks, also on files: libpq reads `~/.pgpass` and certificates.
-    ///
-    /// libpq takes a list of hosts too, but in its polling mode it never leaves a silent one.
+    /// Connects to the host, or to the primary among several. It blocks, also on files: libpq reads `~/.pgpass` and certificates.
     ///
     /// - Parameter name: Names the connection on the server.
     static func connect(to address: NodeAddress, name: String) throws(DialFailure) -> PostgreSQLHandle {
         if let failure = libpqLibrary.failure { throw DialFailure(failure, kind: .turnedAway) }
-        guard !address.otherMembers.isEmpty else { return try connect(toHost: address, name: name, timeout: timeout) }
-        var host = address
-        if [nil, "any"].contains(host.libpqOptions["target_session_attrs"]) {
-            host.libpqOptions["target_session_attrs"] = "read-write"
-        }
-        var failures = address.members.map { _ in timedOut }
-        // The second pass is for a primary that is slow, and not silent.
-        for timeout in [hostTimeout, timeout] {
-            for (index, member) in address.members.enumerated() where failures[index] == timedOut {
-                host.endpoint = member
-                do { return try connect(toHost: host, name: name, timeout: timeout) } catch { failures[index] = error }
-            }
-        }
-        let reasons = zip(address.members, failures).map { "\($0): \($1.reason)" }
-        throw DialFailure(
-            reasons.joined(separator: "; "), kind: failures.contains { $0.kind == .denied } ? .denied : .unreachable)
-    }
-
-    private static func connect(toHost address: NodeAddress, name: String, timeout: Int32) throws(DialFailure)
-        -> PostgreSQLHandle
-    {
+        guard address.otherMembers.isEmpty else { return try PrimarySearch.connect(to: address, name: name) }
         let parameters = try parameters(for: address, name: name)
         let pointer = unsafe withCStrings(parameters.map(\.0)) { names in
             unsafe withCStrings(parameters.map(\.1)) { values in unsafe libpq.PQconnectStartParams(names, values, 0) }
@@ -61,7 +37,7 @@ internal import RedlockCore
             guard step != PGRES_POLLING_FAILED, unsafe libpq.PQstatus(pointer) != CONNECTION_BAD else {
                 throw PostgreSQLMessage.outage(unsafe String(cString: libpq.PQerrorMessage(pointer)!))
             }
-            let limit = unsafe libpq.PQstatus(pointer) == CONNECTION_STARTED ? min(timeout, tcpConnectTimeout) : timeout
+            let limit = unsafe libpq.PQstatus(pointer) == CONNECTION_STARTED ? tcpConnectTimeout : timeout
             guard handle.wait(for: step == PGRES_POLLING_READING ? POLLIN : POLLOUT, timeout: limit) else {
                 throw timedOut
             }
@@ -72,7 +48,7 @@ internal import RedlockCore
     }
 
     /// Waits for the socket; false after so many milliseconds. libpq itself would wait for a silent server without end.
-    func wait(for events: Int32, timeout: Int32 = timeout) -> Bool {
+    private func wait(for events: Int32, timeout: Int32 = timeout) -> Bool {
         var entry = pollfd(fd: unsafe libpq.PQsocket(pointer), events: Int16(events), revents: 0)
         return unsafe poll(&entry, 1, timeout) != 0
     }
@@ -97,6 +73,40 @@ internal import RedlockCore
             "sslcert": tls?.certificate, "sslkey": tls?.key,
         ]
         return parameters.compactMap { name, value in value.map { (name, $0) } } + address.libpqOptions.map { ($0, $1) }
+    }
+}
+
+// MARK: - Blocking statements
+
+extension PostgreSQLHandle {
+    /// The text may have several statements. The result is that of the last one.
+    @discardableResult
+    func transaction(_ text: String) throws(SQLTable.Failure) -> SQLResult {
+        // A pooler may give each transaction another session.
+        let settings = """
+            SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '1s';
+            SET LOCAL search_path = pg_catalog, pg_temp;
+            """
+        guard unsafe libpq.PQsendQuery(pointer, settings + text) == 1 else { throw Self.lost }
+        var last = SQLResult()
+        while let result = unsafe try nextResult() {
+            defer { unsafe libpq.PQclear(result) }
+            guard unsafe [PGRES_COMMAND_OK, PGRES_TUPLES_OK].contains(libpq.PQresultStatus(result)) else {
+                throw SQLTable.Failure(unsafe PostgreSQLMessage.failure(result, statement: nil).reason)
+            }
+            last = unsafe SQLResult(result)
+        }
+        return last
+    }
+
+    private static let lost = SQLTable.Failure("the connection was lost")
+
+    private func nextResult() throws(SQLTable.Failure) -> OpaquePointer? {
+        while unsafe libpq.PQisBusy(pointer) == 1 {
+            guard wait(for: POLLIN) else { throw .silence }
+            guard unsafe libpq.PQconsumeInput(pointer) == 1 else { throw Self.lost }
+        }
+        return unsafe libpq.PQgetResult(pointer)
     }
 }
 #endif

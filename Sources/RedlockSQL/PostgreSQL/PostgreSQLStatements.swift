@@ -213,8 +213,7 @@ struct PostgreSQLStatements {
 
     /// For the columns, see ``Handshake/init(facts:)``.
     ///
-    /// A promotion begins a new timeline, and a table that is restored from a dump has a new OID. Managed servers may refuse the
-    /// functions for the WAL. The control file has the new timeline in one field until the next checkpoint, and then in another.
+    /// A promotion begins a new timeline, and a table that is restored from a dump has a new OID.
     private var factsText: String {
         """
         SELECT CASE WHEN pg_is_in_recovery() THEN NULL
@@ -234,11 +233,21 @@ struct PostgreSQLStatements {
         line.token, line.holder, \(microseconds("clock_timestamp()")),
         (current_setting('fsync')::bool AND current_setting('full_page_writes')::bool)::int,
         concat_ws('.', system_identifier, (SELECT oid FROM pg_database WHERE datname = current_database()), own.oid,
-        greatest((pg_control_recovery()).min_recovery_end_timeline, (pg_control_checkpoint()).timeline_id)),
+        \(Self.timeline)),
         concat_ws(':', system_identifier, current_setting('port'), \(microseconds("pg_postmaster_start_time()"))), NULL
         FROM pg_control_system(), pg_class own LEFT JOIN \(table) line ON line.\(isRecord)
         WHERE own.oid = '\(table)'::regclass
         """
+    }
+
+    /// Managed servers may refuse the functions for the WAL. The control file has a new timeline in one field until the next checkpoint,
+    /// and then in another.
+    private static let timeline =
+        "greatest((pg_control_recovery()).min_recovery_end_timeline, (pg_control_checkpoint()).timeline_id)"
+
+    /// The cluster, its timeline, and the start of the server's process.
+    var lineage: String {
+        "SELECT system_identifier, \(Self.timeline), \(microseconds("pg_postmaster_start_time()")) FROM pg_control_system()"
     }
 
     private func microseconds(_ time: String) -> String { "(extract(epoch FROM \(time)) * 1000000)::bigint" }

@@ -1,9 +1,7 @@
 #if PostgreSQL
-internal import CRedlockPostgreSQL
 internal import RedlockIO
 internal import RedlockPlatform
 
-@safe
 final class PostgreSQLTable: BlockingTable {
     private let handle: PostgreSQLHandle
     private let statements: PostgreSQLStatements
@@ -17,15 +15,19 @@ final class PostgreSQLTable: BlockingTable {
         }
     }
 
-    private var connection: OpaquePointer { unsafe handle.pointer }
-
     var name: String { statements.table }
     var clock: String { statements.text(.clock) }
 
     func make() throws(SQLTable.Failure) -> SQLTable.Outcome {
-        let exists = try transaction("SELECT (to_regclass('\(statements.table)') IS NOT NULL)::int")[0] == 1
-        try transaction((exists ? "" : statements.creation) + statements.text(.checkOwner))
+        let exists = try handle.transaction("SELECT (to_regclass('\(statements.table)') IS NOT NULL)::int")[0] == 1
+        try handle.transaction((exists ? "" : statements.creation) + statements.text(.checkOwner))
         return exists ? .found : .made
+    }
+
+    func restoreVersionRow() throws(SQLTable.Failure) {
+        try run(
+            "INSERT INTO \(name) (resource, token, expires, holder) "
+                + "VALUES ('', '\(SQLServer.tableVersion)', 'epoch', 'restored') ON CONFLICT DO NOTHING")
     }
 
     func liveKeys(from start: [UInt8], limit: Int) throws(SQLTable.Failure) -> SQLResult {
@@ -44,37 +46,8 @@ final class PostgreSQLTable: BlockingTable {
 
     @discardableResult
     func run(_ text: String) throws(SQLTable.Failure) -> SQLResult {
-        try transaction("\(statements.text(.checkOwner)); \(text)")
+        try handle.transaction("\(statements.text(.checkOwner)); \(text)")
     }
 
-    /// The text may have several statements. The result is that of the last one.
-    @discardableResult
-    private func transaction(_ text: String) throws(SQLTable.Failure) -> SQLResult {
-        // A pooler may give each transaction another session.
-        let settings = """
-            SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '1s';
-            SET LOCAL search_path = pg_catalog, pg_temp;
-            """
-        guard unsafe libpq.PQsendQuery(connection, settings + text) == 1 else { throw Self.lost }
-        var last = SQLResult()
-        while let result = unsafe try nextResult() {
-            defer { unsafe libpq.PQclear(result) }
-            guard unsafe [PGRES_COMMAND_OK, PGRES_TUPLES_OK].contains(libpq.PQresultStatus(result)) else {
-                throw SQLTable.Failure(unsafe PostgreSQLMessage.failure(result, statement: nil).reason)
-            }
-            last = unsafe SQLResult(result)
-        }
-        return last
-    }
-
-    private static let lost = SQLTable.Failure("the connection was lost")
-
-    private func nextResult() throws(SQLTable.Failure) -> OpaquePointer? {
-        while unsafe libpq.PQisBusy(connection) == 1 {
-            guard handle.wait(for: POLLIN) else { throw .silence }
-            guard unsafe libpq.PQconsumeInput(connection) == 1 else { throw Self.lost }
-        }
-        return unsafe libpq.PQgetResult(connection)
-    }
 }
 #endif

@@ -78,7 +78,8 @@ struct URLSecurityTests {
     @Test(
         "Contradictory, incomplete and unsupported security options are refused",
         arguments: [
-            ("rediss://h?ssl=false", "on and off"), ("mysql://h/d?ssl=true&sslmode=disabled", "on and off"),
+            ("rediss://h?ssl=false", "on and off"), ("redis://h?ssl=preferred", "cannot negotiate"),
+            ("mysql://h/d?ssl=true&sslmode=disabled", "on and off"),
             ("redis://h?ssl=true&tls=false", "twice"), ("redis://h?cert=c", "both options"),
             ("redis://h?key=k", "both options"), ("redis://h?ca=", "no value"),
             ("redis://h?accept-any-certificate=true", "=unsafe"), ("redis://h?ssl_cert_reqs=maybe", "required|none"),
@@ -109,7 +110,7 @@ struct URLSecurityTests {
         arguments: [
             ("disable", "disable"), ("allow", "allow"), ("prefer", "prefer"), ("verify-ca", "verify-ca"),
             ("require&ca=a", "verify-ca"), ("require&ca=a&name=n", nil), ("verify-ca&ssl_check_hostname=true", nil),
-            ("verify-full&ca=a", nil),
+            ("verify-full&ca=a", nil), ("verify-ca&ssl=verify-full", nil), ("verify-ca&name=n", nil),
         ] as [(String, String?)])
     func libpqMode(mode: String, passed: String?) throws {
         #expect(try parse("postgres://h/d?sslmode=\(mode)").libpqOptions["sslmode"] == passed)

@@ -1,0 +1,98 @@
+#if PostgreSQL
+internal import RedlockCore
+internal import RedlockIO
+internal import RedlockPlatform
+
+/// Finds the primary among the hosts of one URL.
+///
+/// A primary that has crashed accepts writes when it boots again, although its standby has been promoted. Clients that went back to it
+/// would get locks that others hold. Each promotion begins a higher timeline, so the rule is: *ask all hosts at once, take the writable
+/// one with the highest timeline, and never take a lower timeline than this process has used.* Writable hosts that their timelines
+/// cannot order are refused.
+enum PrimarySearch {
+    /// How long the other hosts may take after the first writable one has answered. A dead standby adds this to each dial.
+    private static let patience = Nanoseconds.milliseconds(500)
+    /// The highest timeline that this process has seen, for each node and cluster.
+    private static let highestTimelines = Locked<[String: Int64]>([:])
+
+    private struct Candidate {
+        let host: NodeAddress.Endpoint
+        let handle: PostgreSQLHandle
+        /// The system identifier, which a primary shares with its standbys.
+        let cluster: Int64?
+        let timeline: Int64
+        /// Tells two servers from two names of one server.
+        let startTime: Int64?
+    }
+
+    /// Blocks until it has the primary, or all hosts have failed.
+    static func connect(to address: NodeAddress, name: String) throws(DialFailure) -> PostgreSQLHandle {
+        let (candidates, failures) = askAll(address, name: name)
+        guard let newest = candidates.max(by: { $0.timeline < $1.timeline }) else {
+            throw DialFailure(
+                failures.map(\.reason).sorted().joined(separator: "; "),
+                kind: failures.contains { $0.kind == .denied } ? .denied : .unreachable)
+        }
+        for other in candidates where other.startTime != newest.startTime {
+            guard other.cluster == newest.cluster, other.timeline < newest.timeline else {
+                throw DialFailure(
+                    "\(newest.host) and \(other.host) both accept writes, and neither has replaced the other; "
+                        + "name only one primary and its standbys", kind: .turnedAway)
+            }
+        }
+        let highest = highestTimelines.withLock { timelines in
+            let key = "\(address) \(newest.cluster ?? 0)"
+            timelines[key] = max(timelines[key, default: 0], newest.timeline)
+            return timelines[key]
+        }
+        guard newest.timeline == highest else {
+            throw DialFailure(
+                "only the former primary \(newest.host) accepts writes; bring its successor back, or restart "
+                    + "this process if the successor is gone for good", kind: .turnedAway)
+        }
+        return newest.handle
+    }
+
+    private static func askAll(_ address: NodeAddress, name: String) -> ([Candidate], [DialFailure]) {
+        let answers = Monitor<(candidates: [Candidate], failures: [DialFailure])>(([], []))
+        for host in address.members {
+            do {
+                try startThread {
+                    do throws(DialFailure) {
+                        let candidate = try ask(host, of: address, name: name)
+                        answers.update { $0.candidates.append(candidate) }
+                    } catch {
+                        answers.update { $0.failures.append(DialFailure("\(host): \(error.reason)", kind: error.kind)) }
+                    }
+                }
+            } catch {
+                return ([], [DialFailure(error.description)])
+            }
+        }
+        let hosts = address.members.count
+        answers.wait { !$0.candidates.isEmpty || $0.failures.count == hosts ? () : nil }
+        answers.wait(atMost: patience.count) { $0.candidates.count + $0.failures.count == hosts ? () : nil }
+        // The thread of a silent host must not keep the other connections open.
+        return answers.update { exchange(&$0, with: ([], [])) }
+    }
+
+    /// Throws unless the host accepts writes.
+    private static func ask(_ host: NodeAddress.Endpoint, of node: NodeAddress, name: String) throws(DialFailure)
+        -> Candidate
+    {
+        var address = node
+        address.endpoint = host
+        address.otherMembers = []
+        if [nil, "any"].contains(address.libpqOptions["target_session_attrs"]) {
+            address.libpqOptions["target_session_attrs"] = "read-write"
+        }
+        let handle = try PostgreSQLHandle.connect(to: address, name: name)
+        do {
+            let row = try handle.transaction(PostgreSQLStatements(schema: address.schema).lineage)
+            return Candidate(host: host, handle: handle, cluster: row[0], timeline: row[1] ?? 0, startTime: row[2])
+        } catch {
+            throw DialFailure(error.description, kind: .turnedAway)
+        }
+    }
+}
+#endif
