@@ -60,8 +60,8 @@ extension Redlock {
             public static let runDelayed = Kind(rawValue: "runDelayed")
             /// An attempt at a run was cancelled or shut down. Another process can take the run over.
             public static let runInterrupted = Kind(rawValue: "runInterrupted")
-            /// Scheduled runs were not done in time, and are left out. ``Event/run`` is the first of them, and ``Event/reason`` names
-            /// the run after the last. The next holder of the job's lock reports it.
+            /// Scheduled runs were not done in time, and are left out. ``Event/run`` is the first of them. Each process reports
+            /// a run that it gives up, and the next holder of the job's lock reports those that no process has waited for.
             public static let runSkipped = Kind(rawValue: "runSkipped")
             /// A connection to a node was established.
             public static let nodeConnected = Kind(rawValue: "nodeConnected")

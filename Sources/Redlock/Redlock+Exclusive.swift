@@ -44,17 +44,18 @@ extension Redlock {
         try await withLockIfAvailable(resource, .exclusive, ttl: ttl, isolation: isolation, body)
     }
 
-    /// Runs `body` once, without a fencing token: see ``once(_:_:run:ttl:waitingUpTo:rememberedFor:policy:isolation:_:)``.
+    /// Runs `body` once, without a fencing token: see ``once(_:_:run:ttl:waitingUpTo:rememberedFor:rerun:policy:isolation:_:)``.
     @discardableResult
     public func once<Value>(
         _ resource: some ResourceConvertible, run: ScheduledRun, ttl: Duration = Redlock.defaultTTL,
         waitingUpTo wait: Duration = .zero,
-        rememberedFor memory: Duration = .seconds(86_400), policy: JobPolicy = JobPolicy(),
+        rememberedFor memory: Duration? = nil, rerun: Bool = false, policy: JobPolicy = JobPolicy(),
         isolation: isolated (any Actor)? = #isolation,
         _ body: @concurrent (JobRun<Lease>) async throws -> Value
     ) async throws -> Value? {
         try await once(
-            resource, .exclusive, run: run, ttl: ttl, waitingUpTo: wait, rememberedFor: memory, policy: policy,
+            resource, .exclusive, run: run, ttl: ttl, waitingUpTo: wait, rememberedFor: memory, rerun: rerun,
+            policy: policy,
             isolation: isolation, body)
     }
 

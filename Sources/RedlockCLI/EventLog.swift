@@ -105,7 +105,7 @@ struct EventLog: Sendable {
     /// Converts a text of the library to the command's terms: settings become options.
     static func withOptionNames(_ text: String) -> String {
         let settings = [
-            "Configuration.maximumHold": "--max-hold", "JobPolicy.attempts": "--attempts",
+            "Configuration.maximumHold": "--max-hold", "`rerun: true`": "--rerun",
             "Configuration.keyPrefix": "--key-prefix",
         ]
         return settings.reduce(text) { text, setting in
@@ -207,9 +207,13 @@ extension EventLog {
     }
 
     /// Prints that another machine has done the run, or is doing it. That is normal, so cron must not send a mail about it.
-    func leftToOthers(_ run: ScheduledRun, of job: Resource, isDone: Bool) {
-        let state = isDone ? "is done already" : "is running in another process"
-        note("run '\(run.name.printable)' of '\(job)' \(state)", event: isDone ? "alreadyDone" : "alreadyRunning") {
+    ///
+    /// - Parameter isUnexpected: Whether to print it in the quiet format too.
+    func leftToOthers(_ run: ScheduledRun, of job: Resource, isDone: Bool, isUnexpected: Bool = false) {
+        let state = isDone ? "is done already; --rerun runs it again" : "is running in another process"
+        let text = "run '\(run.name.printable)' of '\(job)' \(state)"
+        if isUnexpected, format == .quiet { Console.complain("redlock: \(text)") }
+        note(text, event: isDone ? "alreadyDone" : "alreadyRunning") {
             $0.add("resource", value: job.jsonText)
             $0.add("run", value: run.name)
         }

@@ -26,6 +26,8 @@ final class Job {
         /// Whether the grace period lasts beyond the lock.
         let mayOutlastLock: Bool
         let descendantPolicy: DescendantPolicy
+        /// Whether the exit code 0 means that the work is complete, even after a signal.
+        let trustsExitCode: Bool
     }
 
     /// What becomes of the command's descendants when the command has ended.
@@ -224,8 +226,11 @@ extension Job {
         // Signals that came during the wait count for the outcome too.
         MainLoop.shared.takePendingSignals()
         state = .over
+        // The exit code says nothing about a signal that came later, and reached only descendants.
+        let isTrusted = settings.trustsExitCode && code == 0
+        let signals = interruptions.filter { !isTrusted || $0.value > end.time }.keys
         return Outcome(
-            exitCode: code, termination: termination, interruption: interruptions.keys.max(),
+            exitCode: code, termination: termination, interruption: signals.max(),
             wasEndedByUser: wasCausedByUser(end))
     }
 

@@ -1,7 +1,7 @@
 import Redlock
 import RedlockPlatform
 
-/// The command as it runs once, or with `--forever` again and again: a ``Job`` for each run.
+/// The command as it runs once, or repeatedly for retries and `--forever`: a ``Job`` for each run.
 @MainThread
 final class Jobs {
     private let settings: Job.Settings
@@ -62,7 +62,7 @@ extension RunCommand {
         var hasRun = false
         var failures = 0
         while true {
-            let outcome = await run(jobs.current, options: options, redlock: redlock, log: log)
+            let outcome = await run(jobs, options: options, redlock: redlock, log: log)
             hasRun = hasRun || jobs.current.hasStarted
             switch outcome {
             case .skipped: return outcome

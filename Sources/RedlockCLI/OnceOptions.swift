@@ -1,14 +1,18 @@
 import Redlock
 import RedlockCommandSupport
 import RedlockIO
+import RedlockJobs
 import RedlockPlatform
 
 /// The arguments of `redlock run` for a command that runs once for a run, on one of many machines.
 struct OnceOptions: Sendable {
     let run: ScheduledRun
     let timetable: Timetable?
-    /// How long the nodes remember the run.
-    let memory: Duration
+    /// When this process was started, as the time since 1970.
+    private let startTime = Duration.microseconds(WallClock.microseconds)
+    /// How long the nodes remember the run; nil for the default.
+    let memory: Duration?
+    let isRerun: Bool
     private(set) var policy = JobPolicy()
     /// Whether to exit with 0 if the run is done, skipped, or running elsewhere.
     let succeedsIfSkipped: Bool
@@ -18,15 +22,19 @@ struct OnceOptions: Sendable {
     /// A scheduler starts its job within this time, even if it has to pull an image first.
     private static let usualDelay = Duration.seconds(600)
 
+    /// The machines of a fleet start one run within this time of each other.
+    private static let usualSpread = Duration.seconds(3_600)
+
     static let options: [Option] = [
         .init("schedule", value: .text("CRON"), help: "once for the time that is due: '0 3 * * *'"),
         .init("time-zone", value: .text("ZONE"), help: "of --schedule: Europe/Berlin (CRON_TZ, or else TZ)"),
         .init("every", value: .text("PERIOD"), help: "once for each period, with an offset in UTC: 15m, 1d+3h"),
         .init("once", value: .text("NAME"), help: "once for this name, such as a date or a version"),
-        .init("once-for", value: .text("TIME"), help: "how long the nodes remember the run, at least (1d)"),
+        .init("once-for", value: .text("TIME"), help: "forget a named run after this time (never)"),
+        .init("rerun", help: "run now, even if the run is done or has no attempt left"),
         .init("once-ok", help: "exit with 0 if this run is done, skipped or under way"),
-        .init("attempts", value: .text("COUNT"), help: "how often a run may fail, on all machines (3)"),
-        .init("retry-delay", value: .text("TIME"), help: "pause after a failure; doubles up to 6 times (5s)"),
+        .init("attempts", value: .text("COUNT"), help: "how often a run may fail (7; with --once no limit)"),
+        .init("retry-delay", value: .text("TIME"), help: "pause after a failure; doubles up to 6m (10s)"),
         .init("starting-deadline", value: .text("TIME"), help: "skip a run not begun by then (none)"),
     ]
 
@@ -46,22 +54,32 @@ struct OnceOptions: Sendable {
         } catch {
             throw UsageError("--\(name): \(error.message)")
         }
-        memory = try arguments.time("once-for", JobPolicy.timeLimits) ?? .seconds(86_400)
+        memory = try arguments.time("once-for", JobPolicy.timeLimits)
+        isRerun = arguments.has("rerun")
         succeedsIfSkipped = arguments.has("once-ok")
-        policy.attempts = try arguments.number("attempts", JobPolicy.attemptLimits, otherwise: policy.attempts)
+        if arguments.has("attempts") {
+            policy.attempts = try arguments.number("attempts", JobPolicy.attemptLimits, otherwise: 1)
+        }
         policy.retryDelay = try arguments.time("retry-delay", JobPolicy.delayLimits) ?? policy.retryDelay
         policy.startingDeadline = try arguments.time("starting-deadline", JobPolicy.timeLimits)
     }
 
     /// Says that this start is far from any due time, as when the scheduler has another time zone; nil if it is near one.
     var lateStartWarning: String? {
-        guard case .cron(_, let zone) = timetable, let due = run.dueTime else { return nil }
-        let delay = .microseconds(WallClock.microseconds) - due
+        guard case .cron(_, let zone) = timetable, let due = run.dueTime, !isRerun else { return nil }
+        let delay = startTime - due
         guard delay > Self.usualDelay else { return nil }
         let minutes = delay.components.seconds / 60
         return
             "started \(minutes / 60) h \(minutes % 60) min after the last due time, \(run), with --schedule in the time zone "
             + "\(zone.name.excerpt()). If the scheduler has another zone, name that with --time-zone"
+    }
+
+    /// Whether a person may have started this process, and expects the command to run. A scheduler's other starts must stay silent,
+    /// because cron mails any output.
+    func looksManual(after success: RunAttempt) -> Bool {
+        let age = startTime - .milliseconds(success.endedAt ?? success.startedAt)
+        return age > Self.usualSpread || lateStartWarning != nil || Console.errorsAreWatched
     }
 
     private static func checkCombinations(_ arguments: Arguments) throws(UsageError) {

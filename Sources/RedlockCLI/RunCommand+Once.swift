@@ -1,8 +1,11 @@
 import Redlock
 import RedlockAdmin
+import RedlockIO
 import RedlockJobs
+import RedlockPlatform
 
-// `redlock run` with `--schedule`, `--every` or `--once`. Each start makes at most one attempt at its run.
+// `redlock run` with `--schedule`, `--every` or `--once`. A scheduled run that fails is retried for as long as `--wait` lasts.
+// A named run gets one attempt, because its caller waits for the result.
 
 extension RunCommand {
     /// The environment variables with the name of the run and the number of the attempt.
@@ -13,33 +16,57 @@ extension RunCommand {
     private static let shortestWait = Duration.seconds(1)
 
     @MainThread
-    static func runOnce(_ job: Job, once: OnceOptions, options: RunOptions, redlock: Redlock, log: EventLog)
+    static func runOnce(_ jobs: Jobs, once: OnceOptions, options: RunOptions, redlock: Redlock, log: EventLog)
         async throws -> Outcome
     {
         var request = try JobRequest(
             options.resource, run: once.run, of: once.timetable, ttl: options.ttl, memory: once.memory,
+            isRerun: once.isRerun,
             policy: once.policy, configuration: redlock.configuration)
         if let warning = once.lateStartWarning { log.warning(warning, event: "lateStart") }
         let deadline = redlock.deadline(after: max(options.wait, shortestWait))
-        let skipped = Outcome.skipped(exitCode: once.succeedsIfSkipped ? 0 : ExitCode.alreadyDone)
+        let retriesEnd = ContinuousClock.now + (once.timetable == nil || once.isRerun ? .zero : options.wait)
         do {
-            switch try await redlock.beginRun(&request, kind: .exclusive, until: deadline) {
-            case .begun(let attempt, let holder):
-                return try await work(job, on: attempt, as: holder, options: options, redlock: redlock, log: log)
-            case .declined(.gaveUp(let last)): throw RedlockError(attemptsExhaustedBy: last, of: options.resource)
-            case .declined(.done): log.leftToOthers(request.run, of: options.resource, isDone: true)
-            case .declined:
-                log.warning(
-                    "run \(request.run) is skipped: --starting-deadline has passed", event: "tooLate"
-                )
+            while true {
+                switch try await redlock.beginRun(&request, kind: .exclusive, until: deadline) {
+                case .begun(let attempt, let holder):
+                    let outcome = try await work(
+                        jobs.current, on: attempt, as: holder, options: options, redlock: redlock, log: log)
+                    guard outcome.isWorthRetrying, !jobs.shouldExit,
+                        let pause = request.pause(after: attempt, at: WallClock.microseconds / 1_000),
+                        .now + pause < retriesEnd
+                    else { return outcome }
+                    jobs.prepareNextRun()
+                case .declined(let reason):
+                    try report(reason, for: request.run, of: options.resource, once: once, log: log)
+                    return .skipped(exitCode: once.succeedsIfSkipped ? 0 : ExitCode.alreadyDone)
+                }
             }
-        } catch let error as RedlockError where error.code == .heldByAnother && once.succeedsIfSkipped {
+        } catch let error as RedlockError where error.code == .heldByAnother && !once.isRerun {
             let status = try await redlock.jobStatus(of: options.resource)
             let isDone = status?.lastSuccess?.run == request.run.name
-            guard isDone || status?.running?.run == request.run.name else { throw error }
+            guard isDone || status?.running?.run == request.run.name else {
+                log.warning(
+                    "giving up run '\(request.run.name.printable)': it is not done, and the wait for the lock has ended",
+                    event: "givesUp")
+                throw error
+            }
+            guard once.succeedsIfSkipped else { throw error }
             log.leftToOthers(request.run, of: options.resource, isDone: isDone)
+            return .skipped(exitCode: 0)
         }
-        return skipped
+    }
+
+    /// Says why no attempt begins. Throws if none is left.
+    private static func report(
+        _ reason: RunRequest.Reason, for run: ScheduledRun, of job: Resource, once: OnceOptions, log: EventLog
+    ) throws {
+        switch reason {
+        case .gaveUp(let last): throw RedlockError(attemptsExhaustedBy: last, of: job)
+        case .done(let success):
+            log.leftToOthers(run, of: job, isDone: true, isUnexpected: once.looksManual(after: success))
+        default: log.warning("run \(run) is skipped: --starting-deadline has passed", event: "tooLate")
+        }
     }
 
     /// Runs the command for an attempt that has begun, stores its outcome, and releases the lock.
@@ -68,6 +95,17 @@ extension RunCommand {
         defer { watch?.cancel() }
         do { try await holder.finish(outcome) } catch { return .lost(error, end) }
         return loss.map { .lost($0, end) } ?? .done(end)
+    }
+}
+
+extension RunCommand.Outcome {
+    /// Whether the command has failed or was stopped by a loss, and nobody had asked it to end.
+    fileprivate var isWorthRetrying: Bool {
+        switch self {
+        case .done(let end), .lost(_, let end):
+            (end.exitCode != 0 || end.termination != nil) && end.interruption == nil && !end.wasEndedByUser
+        case .notStarted, .skipped: false
+        }
     }
 }
 

@@ -38,7 +38,7 @@ enum RunCommand {
         let running = MainThread.start {
             options.isForever
                 ? await runForever(jobs, options: options, redlock: redlock, log: log)
-                : await run(jobs.current, options: options, redlock: redlock, log: log)
+                : await run(jobs, options: options, redlock: redlock, log: log)
         }
         MainLoop.shared.handleSignals { signal in
             if !jobs.handle(signal) { running.cancel() }
@@ -63,20 +63,20 @@ enum RunCommand {
     /// until the same deadline.
     @MainThread
     static func run(
-        _ job: Job, options: RunOptions, redlock: Redlock, log: EventLog
+        _ jobs: Jobs, options: RunOptions, redlock: Redlock, log: EventLog
     ) async -> Outcome {
         log.beginWait(
             for: options.resource, on: redlock,
             heldByParent: HeldLocks.inherited.holder(of: options.keys, on: redlock.databases))
         do {
             if let once = options.once {
-                return try await runOnce(job, once: once, options: options, redlock: redlock, log: log)
+                return try await runOnce(jobs, once: once, options: options, redlock: redlock, log: log)
             }
             let deadline = redlock.deadline(after: options.wait)
             while true {
                 let lease = try await redlock.acquire(
                     options.resource, options.kind, ttl: options.ttl, until: deadline, renewal: .scoped)
-                if let outcome = await run(job, under: lease, options: options, redlock: redlock, log: log) {
+                if let outcome = await run(jobs.current, under: lease, options: options, redlock: redlock, log: log) {
                     return outcome
                 }
                 try await redlock.giveUp(lease, until: deadline)
@@ -196,7 +196,10 @@ extension RunCommand {
             log.failure(
                 "'\(options.resource)' is not done: the command exited with 0, but signal \(signal) had asked it to end",
                 code: "interrupted",
-                hint: options.once == nil ? "" : "the next process that asks for the run runs it again")
+                hint: options.once == nil
+                    ? ""
+                    : "the next process that asks for the run runs it again; if the command always finishes its work, use --trust-exit-code"
+            )
             return ExitCode.signal(signal)
         case .skipped(let exitCode): return exitCode
         case .lost(let error, let outcome):

@@ -56,6 +56,7 @@ struct RunOptions: Sendable {
                 "grace", value: .text("TIME"),
                 help: "time from SIGTERM to SIGKILL after a loss (a tenth of the ttl, or of a shorter --max-hold)"),
             Option("release-at-exit", help: "release when COMMAND ends, though its descendants run on"),
+            Option("trust-exit-code", help: "exit code 0 is a success even after SIGTERM"),
             ClientOptions.holder,
             Option("json", help: "print events to standard error as lines of JSON"),
             Option("verbose", short: "v", help: "print events to standard error as lines of text"),
@@ -104,7 +105,8 @@ struct RunOptions: Sendable {
         once = try OnceOptions(arguments)
         job = Job.Settings(
             command: command, grace: grace, mayOutlastLock: grace > margin,
-            descendantPolicy: isForever ? .ended : arguments.has("release-at-exit") ? .left : .awaited)
+            descendantPolicy: isForever ? .ended : arguments.has("release-at-exit") ? .left : .awaited,
+            trustsExitCode: arguments.has("trust-exit-code"))
         nodes = try NodeOptions.urls(arguments)
     }
 
@@ -120,7 +122,7 @@ struct RunOptions: Sendable {
         let isOnce = OnceOptions.names.contains(where: arguments.has)
         if isOnce, arguments.has("at-least") {
             throw UsageError(
-                "--at-least cannot be combined with a job that runs once: the nodes remember that, for --once-for")
+                "--at-least cannot be combined with a job that runs once: its record keeps it from running again")
         }
         for mode in ["shared", "permits"] where arguments.has(mode) {
             for other in ["exclusive", "shared", "permits", "at-least", "fencing"] + OnceOptions.names

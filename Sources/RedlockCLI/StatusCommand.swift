@@ -58,8 +58,11 @@ enum StatusCommand {
             }
             guard arguments.has("watch") else {
                 let view = try await readView()
-                let code = print(view, asJSON: asJSON)
-                return maximumAge.map { checkSuccesses(in: view, within: $0) } ?? code
+                guard let maximumAge else { return print(view, asJSON: asJSON) }
+                let code = checkSuccesses(in: view, within: maximumAge)
+                // cron mails any output, so an alert is silent while all is well.
+                if code != 0 || asJSON || Console.outputIsScreen { _ = print(view, asJSON: asJSON) }
+                return code
             }
             try await watch(readOnlyClient.redlock, every: interval ?? .seconds(1), asJSON: asJSON, readView)
             return 0

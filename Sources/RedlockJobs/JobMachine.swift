@@ -137,7 +137,14 @@ package struct JobMachine: Sendable {
     }
 
     private mutating func store(_ attempt: RunAttempt, then next: Action) {
+        let pendingFrom = record.pendingFrom
         record.add(attempt)
+        guard !request.isRerun || attempt.outcome == .succeeded else {
+            // The status shows the attempt, but a run that was done stays done.
+            record.pendingFrom = pendingFrom
+            state = .writing([.write(record, under: jobKey, for: nil)], then: next)
+            return
+        }
         let writes: [Command] = [
             .write(record, under: runKey, for: request.lifetime), .write(record, under: jobKey, for: nil),
         ]

@@ -45,6 +45,8 @@ package struct RunAttempt: Hashable, Sendable {
         }
     }
 
+    package func isSuccess(of run: Run) -> Bool { outcome == .succeeded && self.run.name == run.name }
+
     /// The attempt as it counts once its lease is over.
     package var afterLease: RunAttempt {
         var attempt = self

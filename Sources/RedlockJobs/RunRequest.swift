@@ -2,24 +2,29 @@
 package struct RunRequest: Sendable {
     /// By how much the wall clocks of two processes may differ, without one repeating a run that the other has done.
     package static let longestClockDifference: Int64 = 3_600_000
-    /// The pause between two attempts stops growing at this multiple of the first one.
-    package static let longestPauseFactor: Int64 = 64
+    /// The pause between two attempts stops growing here, as in a Kubernetes Job.
+    package static let longestPause: Int64 = 360_000
+    /// The attempts of a scheduled run by default: the first, and the six retries of a Kubernetes Job.
+    package static let scheduledAttempts = 7
 
     package var run: Run
     /// The most attempts that may fail.
     package let attempts: Int
     /// The pause after the first failure. It doubles with each further one.
     package let retryDelay: Int64
-    /// For how long the nodes remember the run, at least.
-    package let memory: Int64
+    /// For how long the nodes remember the run, at least; nil for as long as anybody may ask for it.
+    package let memory: Int64?
+    /// Whether to make one more attempt, whatever the record says. Only its success changes what other processes do.
+    package var isRerun = false
     /// How long after the due time the first attempt may begin; nil for no limit.
     package var startingDeadline: Int64?
     /// Since when this process follows the schedule; nil if somebody else has started it for this run.
     package var scheduledSince: Int64?
 
-    package init(_ run: Run, attempts: Int, retryDelay: Int64, memory: Int64) {
+    /// - Parameter attempts: Nil for the default. A named run then has no limit, because no later run would replace it.
+    package init(_ run: Run, attempts: Int?, retryDelay: Int64, memory: Int64?) {
         self.run = run
-        self.attempts = attempts
+        self.attempts = attempts ?? (run.times == nil ? .max : Self.scheduledAttempts)
         self.retryDelay = retryDelay
         self.memory = memory
     }
@@ -31,7 +36,8 @@ package struct RunRequest: Sendable {
 
     /// Why no attempt begins.
     package enum Reason: Hashable, Sendable {
-        case done
+        /// This attempt has succeeded.
+        case done(RunAttempt)
         /// The last attempt has failed. Ask again after this time.
         case pausing(Int64)
         /// The last attempt that is allowed has failed.
@@ -42,17 +48,20 @@ package struct RunRequest: Sendable {
         case notPending
     }
 
-    /// For how long the nodes keep the key of the run: also until the next run is due on a clock that is behind.
-    var lifetime: Int64 {
+    /// For how long the nodes keep the key of the run: also until the next run is due on a clock that is behind. Nil is for ever.
+    var lifetime: Int64? {
         guard let times = run.times else { return memory }
-        return max(memory, times.next - times.last + Self.longestClockDifference)
+        return max(memory ?? 0, times.next - times.last + Self.longestClockDifference)
     }
 
     /// Decides whether an attempt is due.
     ///
     /// - Parameter previous: The last attempt at this run, which is over.
     func decide(after previous: RunAttempt?, in record: JobRecord, at now: Int64) -> Decision {
-        if previous?.outcome == .succeeded || record.lastSuccess?.run.name == run.name { return .decline(.done) }
+        guard !isRerun else { return .begin(attempt: (previous?.number ?? 0) + 1) }
+        for case let attempt? in [previous, record.lastSuccess] where attempt.isSuccess(of: run) {
+            return .decline(.done(attempt))
+        }
         if let next = run.times?.next, now >= next { return .decline(.tooLate) }
         guard let previous else { return decideFirstAttempt(in: record, at: now) }
         guard previous.outcome != .interrupted else { return .begin(attempt: previous.number) }
@@ -70,10 +79,14 @@ package struct RunRequest: Sendable {
         return .begin(attempt: 1)
     }
 
+    package func pause(after failure: RunAttempt) -> Int64 {
+        min(retryDelay << min(failure.number - 1, 20), max(Self.longestPause, retryDelay))
+    }
+
     private func remainingPause(after failure: RunAttempt, at now: Int64) -> Int64 {
         // Without a recorded end, the wait for the lock to expire has been the pause.
         guard let end = failure.endedAt else { return 0 }
-        let pause = retryDelay * min(1 << min(failure.number - 1, 32), Self.longestPauseFactor)
+        let pause = pause(after: failure)
         // An end that is far in the future comes from a wrong clock.
         guard end - now < pause else { return 0 }
         return min(end + pause, run.times?.next ?? .max) - now

@@ -16,7 +16,7 @@ struct JobRetryTests {
 
     init() { nodes = InMemoryNodes(3, clock: clock) }
 
-    private func start(attempts: Int = 2, _ body: @escaping JobInstance.Body = { _ in }) throws -> JobInstance {
+    private func start(attempts: Int? = 2, _ body: @escaping JobInstance.Body = { _ in }) throws -> JobInstance {
         try JobInstance(
             on: nodes, schedule: .cron("31 * * * *", timeZone: "UTC"),
             policy: JobPolicy(attempts: attempts, retryDelay: .seconds(2)), events: events, body: body)
@@ -41,16 +41,16 @@ struct JobRetryTests {
         await instance.stop()
     }
 
-    @Test("A schedule retries a body that throws, and doubles the pause six times at most")
+    @Test("A schedule retries a body that throws, and doubles the pause up to six minutes")
     func backoff() async throws {
         let starts = Locked<[Int64]>([])
-        let instance = try start(attempts: 9) { _ in
+        let instance = try start(attempts: 11) { _ in
             starts.withLock { $0.append(clock.time.wallMicroseconds / 1_000_000) }
             throw Broken()
         }
-        await clock.advance(by: .seconds(600))
+        await clock.advance(by: .seconds(1_400))
         let pauses = starts.withLock { zip($0.dropFirst(), $0).map { $0 - $1 } }
-        #expect(pauses == [2, 4, 8, 16, 32, 64, 128, 128])
+        #expect(pauses == [2, 4, 8, 16, 32, 64, 128, 256, 360, 360])
         #expect(reported(.runDelayed).map(\.remaining) == pauses.map { Duration.seconds($0) })
         await instance.stop()
     }
@@ -124,5 +124,38 @@ struct JobRetryTests {
         #expect(await #expect(throws: RedlockError.self) { try await call() }?.code == .attemptsExhausted)
         let times = starts.withLock { $0 }
         #expect(times.map { $0 - times[0] } == [0, 20])
+    }
+
+    @Test("By default, a scheduled run is retried six times, after 10 s at first")
+    func defaults() async throws {
+        let instance = try JobInstance(on: nodes, schedule: .cron("31 * * * *", timeZone: "UTC"), events: events) { _ in
+            throw Broken()
+        }
+        await clock.advance(by: .seconds(1_500))
+        #expect(reported(.runDelayed).map(\.remaining) == [10, 20, 40, 80, 160, 320].map { Duration.seconds($0) })
+        #expect(reported(.runFailed).last?.code == .attemptsExhausted)
+        await instance.stop()
+    }
+
+    @Test("A failed run is reported as skipped when the next one is due before its retries are over")
+    func superseded() async throws {
+        let instance = try JobInstance(on: nodes, schedule: .cron("31,32 * * * *", timeZone: "UTC"), events: events) {
+            _ in throw Broken()
+        }
+        await clock.advance(by: .seconds(130))
+        #expect(reported(.runSkipped).map(\.run) == ["2023-11-14T22:31Z"])
+        await instance.stop()
+    }
+
+    @Test("A named run stays done for ever, also after a rerun that fails")
+    func namedRun() async throws {
+        let redlock = try Redlock(nodes: nodes)
+        for version in [41, 42] { try await redlock.once("job", run: "v\(version)") { _ in } }
+        await clock.advance(by: .seconds(3 * 86_400))
+        await #expect(throws: Broken.self) {
+            try await redlock.once("job", run: "v41", rerun: true) { _ in throw Broken() }
+        }
+        #expect(try await redlock.once("job", run: "v41") { $0.name } == nil)
+        #expect(try await redlock.once("job", run: "v41", rerun: true) { $0.name } == "v41")
     }
 }

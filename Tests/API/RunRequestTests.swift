@@ -69,7 +69,7 @@ struct RunRequestTests {
         func decision(_ run: Run, number: Int, end: Int64) -> RunRequest.Decision {
             request(run).decide(after: failure(of: run, number: number, at: end), in: JobRecord(), at: 0)
         }
-        #expect(decision(Run(name: "a"), number: 99, end: 0) == .decline(.pausing(320_000)))
+        #expect(decision(Run(name: "a"), number: 99, end: 0) == .decline(.pausing(360_000)))
         #expect(decision(run(due: 0), number: 99, end: 0) == .decline(.pausing(60_000)))
         #expect(decision(Run(name: "a"), number: 1, end: 86_400_000) == .begin(attempt: 2))
     }

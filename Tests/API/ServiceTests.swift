@@ -121,4 +121,17 @@ struct ServiceTests {
         }
         #expect(leader?.code == .accessDenied && job?.code == .accessDenied)
     }
+
+    @Test("a leader that stands by logs nothing above the debug level, and an outage is a warning")
+    func severity() async throws {
+        nodes.occupy("r", for: .seconds(3_600))
+        let events = redlock.events()
+        let standby = immediateTask { try await redlock.lead("r") { _ in } }
+        await clock.advance(by: .seconds(30))
+        nodes[0].stop()
+        await clock.advance(by: .seconds(1))
+        let first = await events.first { $0.severity >= .info && $0.kind != .nodeConnected }
+        #expect(first?.kind == .nodeDisconnected && first?.severity == .warning)
+        standby.cancel()
+    }
 }

@@ -16,7 +16,8 @@ actor Payments {
         try await redlock.withLockIfAvailable("invoice:\(invoice)") { _ in
             try await work()
             paid.append(invoice)
-        } != nil
+            return true
+        } ?? false
     }
 }
 

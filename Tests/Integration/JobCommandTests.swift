@@ -27,12 +27,52 @@ struct JobCommandTests {
         try await cluster.expect("$RUN --every 1s r -- echo runs", saying: "runs")
     }
 
-    @Test("A run that has failed three times is tried again only with more --attempts")
+    @Test("A named run has no limit of attempts unless one is set, and --rerun goes beyond that")
     func attempts() async throws {
         let job = "--once v1 --retry-delay 1ms r -- sh -c 'echo attempt $REDLOCK_ATTEMPT; exit 9'"
-        for attempt in 1...3 { try await cluster.expect("$RUN \(job)", exits: 9, saying: "attempt \(attempt)") }
-        try await cluster.expect("$RUN --once-ok \(job)", exits: 70, saying: "exit code 9", "set --attempts to 4")
-        try await cluster.expect("$RUN --attempts 4 \(job)", exits: 9, saying: "attempt 4", "no attempt is left")
+        for attempt in 1...8 { try await cluster.expect("$RUN \(job)", exits: 9, saying: "attempt \(attempt)") }
+        try await cluster.expect("$RUN --attempts 8 --once-ok \(job)", exits: 70, saying: "exit code 9", "--rerun")
+        try await cluster.expect("$RUN --attempts 8 --rerun --once v1 r -- true")
+        try await cluster.expect("$RUN \(job)", exits: 77)
+    }
+
+    @Test("One machine retries a scheduled run for as long as its wait lasts")
+    func retries() async throws {
+        let job = "$RUN --every 366d --retry-delay 1ms"
+        try await cluster.expect("\(job) --wait 1h a -- sh -c '[ $REDLOCK_ATTEMPT = 3 ]'")
+        try await cluster.expect("\(job) --wait 1h b -- false", exits: 1, saying: "attempt 7", "no attempt is left")
+        try await cluster.expect("\(job) -n c -- sh -c '[ $REDLOCK_ATTEMPT = 2 ]'", exits: 1)
+    }
+
+    @Test("A start by hand says that the run is done and how to repeat it; a normal night is silent")
+    func byHand() async throws {
+        let late = "TZ=UTC $RUN --once-ok --schedule '0 0 29 2 *'"
+        try await cluster.expect("\(late) a -- true")
+        try await cluster.expect("\(late) a -- false", saying: "is done already; --rerun")
+        #expect(try await cluster.expect("\(late) --rerun a -- echo again") == ["again"])
+        let night = "$RUN --every 366d --once-ok b -- true"
+        #expect(try await cluster.expect("\(night) && \(night) && $R status $LOOK --max-age 26h b").isEmpty)
+    }
+
+    @Test("A run that is given up behind another holder is reported, even if a conflict is no failure")
+    func givenUp() async throws {
+        cluster.onAll("SET", "r", "another client")
+        try await cluster.expect("$RUN -n -E 0 --once v1 r -- true", saying: "giving up run 'v1'")
+    }
+
+    @Test("The exit code 0 after SIGTERM completes a run only with --trust-exit-code")
+    func trustedExitCode() async throws {
+        let job = #"--once v1 r -- sh -c 'trap "exit 0" TERM; kill $PPID; while :; do sleep 0.1; done'"#
+        try await cluster.expect("$RUN \(job)", exits: 143, saying: "--trust-exit-code")
+        try await cluster.expect("$RUN --trust-exit-code \(job)")
+        try await cluster.expect("$RUN \(job)", exits: 77)
+    }
+
+    @Test(
+        "Day fields that crontab and Kubernetes read differently are refused",
+        arguments: ["*/40,2-7 * 5", "1 * */2", "1,* * 5"])
+    func ambiguousDays(fields: String) async throws {
+        try await cluster.expect("$RUN --schedule '0 6 \(fields)' r -- true", exits: 64, saying: "ambiguous")
     }
 
     @Test("status tells the last success, the last failure and the run under way, and --max-age alerts")

@@ -189,7 +189,7 @@ private struct JobChecks {
             await #expect(throws: Failure.self) { try await attempt("c", run: "v1", by: redlock) { throw Failure() } }
         }
         let error = await #expect(throws: RedlockError.self) { try await attempt("c", run: "v1", by: other) }
-        #expect(error?.code == .attemptsExhausted && error?.message.hasSuffix("JobPolicy.attempts to 4") == true)
+        #expect(error?.code == .attemptsExhausted && error?.message.hasSuffix("`rerun: true`") == true)
         #expect(try await attempt("c", run: "v1", by: other, attempts: 4) == 4)
         let status = try #require(await one.jobStatus(of: "c"))
         #expect(status.running == nil && status.lastSuccess?.number == 4)

@@ -6,8 +6,11 @@ extension Redlock {
         package static let timeLimits = Duration.seconds(1) ... .seconds(366 * 86_400)
 
         /// How often a run may fail, over all processes: 1 to 1,000,000. An attempt that is cancelled or shut down does not count.
-        public var attempts: Int
-        /// The pause after the first failure: 1 ms to 366 days. It doubles with each further failure, six times at most.
+        ///
+        /// With nil, the default, a scheduled run gets seven attempts, as a Kubernetes Job does, and none once the next run is due. A
+        /// named run has no limit, so that a corrected migration can be deployed.
+        public var attempts: Int?
+        /// The pause after the first failure: 1 ms to 366 days. Default 10 s. It doubles with each further failure, up to 6 minutes.
         public var retryDelay: Duration
         /// How long an attempt may take: 1 s to 366 days; nil for no limit.
         ///
@@ -19,7 +22,7 @@ extension Redlock {
 
         /// Creates a policy. A value out of its range is an error of the call that uses it.
         public init(
-            attempts: Int = 3, retryDelay: Duration = .seconds(5), timeLimit: Duration? = nil,
+            attempts: Int? = nil, retryDelay: Duration = .seconds(10), timeLimit: Duration? = nil,
             startingDeadline: Duration? = nil
         ) {
             self.attempts = attempts
@@ -30,7 +33,7 @@ extension Redlock {
 
         /// What is wrong with the policy; nil if nothing is.
         var problem: String? {
-            guard Self.attemptLimits.contains(attempts) else {
+            if let attempts, !Self.attemptLimits.contains(attempts) {
                 return "attempts is \(attempts); it must be from 1 to 1000000"
             }
             guard Self.delayLimits.contains(retryDelay) else {

@@ -1,5 +1,5 @@
 internal import RedlockCore
-internal import RedlockJobs
+package import RedlockJobs
 
 /// The checked arguments of `once`, of `runOnSchedule`, or of the command.
 package struct JobRequest: Sendable {
@@ -16,14 +16,15 @@ package struct JobRequest: Sendable {
 
     /// - Throws: ``RedlockError`` with the code `invalidArgument`.
     package init(
-        _ resource: Resource, run: ScheduledRun, of timetable: Timetable? = nil, ttl: Duration, memory: Duration,
+        _ resource: Resource, run: ScheduledRun, of timetable: Timetable? = nil, ttl: Duration, memory: Duration? = nil,
+        isRerun: Bool = false,
         policy: JobPolicy, configuration: Redlock.Configuration
     ) throws(RedlockError) {
         func invalid(_ problem: String) -> RedlockError { RedlockError(.invalidArgument, problem, resource: resource) }
         key = try configuration.key(of: resource)
         try configuration.checkTTL(ttl, of: resource)
         if let problem = policy.problem { throw invalid(problem) }
-        guard JobPolicy.timeLimits.contains(memory) else {
+        if let memory, !JobPolicy.timeLimits.contains(memory) {
             throw invalid("the time to remember a run is \(memory); it must be from 1 second to 366 days")
         }
         guard (1...Run.nameBytes).contains(run.name.utf8.count) else {
@@ -40,8 +41,19 @@ package struct JobRequest: Sendable {
         timeLimit = policy.timeLimit
         rules = RunRequest(
             run.run, attempts: policy.attempts, retryDelay: policy.retryDelay.millisecondsRoundedUp,
-            memory: memory.millisecondsRoundedUp)
+            memory: memory?.millisecondsRoundedUp)
+        rules.isRerun = isRerun
         rules.startingDeadline = policy.startingDeadline?.millisecondsRoundedUp
+    }
+
+    /// Whether this process was started for the run, or followed the schedule when the run became due.
+    var isResponsible: Bool { (rules.scheduledSince ?? .min) <= rules.run.times?.last ?? .max }
+
+    /// The pause before the next attempt; nil if none is left, or the next run is due first.
+    package func pause(after failure: RunAttempt, at now: Int64) -> Duration? {
+        let pause = rules.pause(after: failure)
+        return failure.number < rules.attempts && now + pause < rules.run.times?.next ?? .max
+            ? .milliseconds(pause) : nil
     }
 
     /// - Parameter now: Milliseconds since 1970.

@@ -5,7 +5,7 @@ extension Redlock {
     /// Runs `body` under the job's lock, unless this run has succeeded already, in any process.
     ///
     /// ```swift
-    /// try await redlock.once("migration", run: ScheduledRun("v42"), waitingUpTo: .seconds(600)) { _ in try await migrate() }
+    /// try await redlock.once("migration", run: "v42", waitingUpTo: .seconds(600)) { _ in try await migrate() }
     /// ```
     ///
     /// The lock is the job's name. So all runs of the job exclude each other, and a plain lock of that name.
@@ -20,8 +20,11 @@ extension Redlock {
     ///   - run: Which run of the job it is.
     ///   - ttl: How long the lock outlives a process that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
     ///   - wait: How long to wait while another process holds the lock, to take over if it fails. Default zero.
-    ///   - memory: For how long the nodes remember the run after its last attempt: 1 s to 366 days. Default: one day. The run of a
-    ///     schedule is remembered at least until the next one is due, and the job's last success until there is another.
+    ///   - memory: For how long the nodes remember the run after its last attempt: 1 s to 366 days. By default, a named run is
+    ///     remembered for ever, in a key of about 1 kB. The run of a schedule is always remembered until the next one is due, and the job's
+    ///     last success until there is another.
+    ///   - rerun: Whether to make an attempt at once, even if the run is done or has no attempt left. Every call that passes true runs
+    ///     `body`. If that fails, a run that was done stays done.
     ///   - policy: The number of attempts, and their limits.
     ///   - isolation: The caller's actor. Keep the default.
     ///   - body: The work. It must respond to cancellation. The first 200 bytes of the description of its error are stored on the nodes.
@@ -32,11 +35,12 @@ extension Redlock {
     public func once<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, run: ScheduledRun,
         ttl: Duration = Redlock.defaultTTL, waitingUpTo wait: Duration = .zero,
-        rememberedFor memory: Duration = .seconds(86_400), policy: JobPolicy = JobPolicy(),
+        rememberedFor memory: Duration? = nil, rerun: Bool = false, policy: JobPolicy = JobPolicy(),
         isolation: isolated (any Actor)? = #isolation, _ body: @concurrent (JobRun<Held>) async throws -> Value
     ) async throws -> Value? {
         var request = try JobRequest(
-            resource.lockResource, run: run, ttl: ttl, memory: memory, policy: policy, configuration: configuration)
+            resource.lockResource, run: run, ttl: ttl, memory: memory, isRerun: rerun, policy: policy,
+            configuration: configuration)
         let deadline = self.deadline(after: wait)
         switch try await beginRun(&request, kind: kind, until: deadline) {
         case .begun(let attempt, let holder):

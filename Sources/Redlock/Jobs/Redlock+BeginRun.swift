@@ -22,7 +22,8 @@ extension Redlock {
             throw RedlockError(
                 .invalidArgument, "a job has one holder: use .exclusive or .fenced", resource: request.resource)
         }
-        while await !hasSucceeded(request) {
+        while true {
+            if let success = await success(of: request) { return .declined(.done(success)) }
             do {
                 let start: RunStart<Held> = try await decideUnderLock(&request, until: deadline)
                 guard case .declined(.pausing(let milliseconds)) = start else { return start }
@@ -34,16 +35,16 @@ extension Redlock {
                 await Pause(until: driver.clock.now() + .milliseconds(milliseconds)).wait(on: driver)
             } catch let error as RedlockError {
                 // Another process may have done the run while this one waited.
-                guard await hasSucceeded(request) else { throw error }
-                break
+                guard let success = await success(of: request) else { throw error }
+                return .declined(.done(success))
             }
         }
-        return .declined(.done)
     }
 
     private func decideUnderLock<Held>(_ request: inout JobRequest, until deadline: Instant) async throws -> RunStart<
         Held
     > {
+        let wanted = request
         while true {
             let lease = try await acquire(
                 request.resource, LockKind<Held>.job, ttl: request.ttl, until: deadline, renewal: .scoped)
@@ -56,19 +57,26 @@ extension Redlock {
                 throw error
             }
             if case .declined = start { await lease.release() }
-            if let start { return start }
+            if let start {
+                let hasGivenUp = if case .declined(.tooLate) = start { true } else { request.run != wanted.run }
+                if hasGivenUp, wanted.isResponsible, await success(of: wanted) == nil {
+                    holder.reportGivingUp(wanted.rules.run)
+                }
+                return start
+            }
             try await giveUp(lease, until: deadline)
         }
     }
 
-    /// Whether the nodes that answer know of a success of the run. Nodes that have lost its record get it again.
-    private func hasSucceeded(_ request: JobRequest) async -> Bool {
+    /// The success of the run, if the nodes that answer know of one; nil for a rerun. Nodes that have lost its record get it again.
+    private func success(of request: JobRequest) async -> RunAttempt? {
+        guard !request.rules.isRerun else { return nil }
         let key = RecordKey.run(request.run.name, of: request.key)
         let reading = await readRecord(under: key, of: request.key, endsAtQuorum: true)
         if !reading.writeBacks.isEmpty {
             driver(for: request.key).post(.adminRequest(.send(reading.writeBacks), Answering()))
         }
-        return reading.records[0].latest?.outcome == .succeeded
+        return reading.records[0].latest.flatMap { $0.outcome == .succeeded ? $0 : nil }
     }
 
     /// Reads a record of the job whose lock has the key `lock`.
@@ -87,7 +95,7 @@ extension RedlockError {
         let reason = if case .failed(let reason, _) = last.outcome { reason } else { "" }
         let message =
             "run '\(last.run.name.printable)' has failed in its last attempt, number \(last.number): \(reason.excerpt()). "
-            + "To try again, set JobPolicy.attempts to \(last.number + 1)"
+            + "To try again, pass `rerun: true`"
         self.init(.attemptsExhausted, message, resource: resource)
     }
 }

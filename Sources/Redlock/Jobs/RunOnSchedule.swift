@@ -41,14 +41,12 @@ extension Redlock {
         let start = driver.clock.wallMilliseconds
         var request = try JobRequest(
             resource.lockResource, run: timetable.run(at: start), of: timetable, ttl: ttl,
-            memory: JobPolicy.timeLimits.lowerBound,
             policy: policy, configuration: configuration)
         request.rules.scheduledSince = start
         try await PacedTask.run(on: driver.loop.time, isolation: isolation) {
             while true {
-                if try await settleRun(&request, kind: kind, isolation: isolation, body) {
-                    try await waitForRun(after: request)
-                }
+                guard try await settleRun(&request, kind: kind, isolation: isolation, body) else { continue }
+                try await waitForRun(after: request)
                 request.rules.run = try timetable.run(at: driver.clock.wallMilliseconds).run
             }
         }

@@ -33,6 +33,14 @@ package struct CronSchedule: Hashable, Sendable {
         months = try Field(
             words[3], name: "month", limits: 1...12, names: "jan feb mar apr may jun jul aug sep oct nov dec")
         weekdays = try Field(words[4], name: "weekday", limits: 0...7, names: "sun mon tue wed thu fri sat")
+        // Both fields must match if one of them begins with `*`, says crontab(5); if one of them includes a plain `*`, says Kubernetes.
+        guard (days.isStar || weekdays.isStar) == (days.isUnrestricted || weekdays.isUnrestricted) else {
+            throw RedlockError(
+                .invalidArgument,
+                "the day '\(words[2])' with the weekday '\(words[4])' is ambiguous: crontab and Kubernetes disagree on whether "
+                    + "both must match, or either. For either, write ranges without *, as in 1-31/2. For both, write * for "
+                    + "the weekday, and let the job check it")
+        }
     }
 
     /// The due times around a time in milliseconds since 1970; nil if the job is never due, as on 30 February.
@@ -72,8 +80,7 @@ package struct CronSchedule: Hashable, Sendable {
         minutes.contains(local % 60) && hours.contains(local / 60 % 24) && matches(day: local / Self.minutesPerDay)
     }
 
-    /// If both the day and the weekday are restricted, one of them is enough. As in Kubernetes, `*/2` is a restriction. Debian's cron
-    /// then wants both, so each of its starts is a due time here too.
+    /// If both the day and the weekday are restricted, one of them is enough.
     private func matches(day: Int64) -> Bool {
         let date = CivilDate(days: day)
         let isDay = days.contains(date.day)
