@@ -30,7 +30,7 @@ struct DataLoss: Sendable {
     mutating func show(_ facts: NodeFacts, to client: Int, at now: Int64) {
         // A server that hides its incarnation, or a restored snapshot of its memory, makes an old record look valid.
         let record = facts.record.flatMap(NodeRecord.init)
-        let isValid = record != nil && [nil, record?.incarnation].contains(facts.incarnation)
+        let isValid = ![nil, .deposed].contains(record) && [nil, record?.incarnation].contains(facts.incarnation)
         let passesOldRecord = isValid && !newRecords.contains(facts.record)
         isHidden[client] = passesOldRecord
         if newRecords.isEmpty, let reading = facts.clock?.millisecondsRoundedUp {
@@ -43,8 +43,10 @@ struct DataLoss: Sendable {
     mutating func observe(_ command: HistoryRecord.Execution) {
         guard case .replaceRecord(let text, _) = command.operation else { return }
         if command.isGranted {
-            newRecords.append(text)
             let readAt = NodeRecord(text).flatMap { readings[$0.noticedAt.millisecondsRoundedUp] } ?? Clock.never
+            // A write that was delayed from before this loss brings an old record, as a restored snapshot does.
+            guard readAt < Clock.never || !newRecords.isEmpty else { return }
+            newRecords.append(text)
             shownAt[command.client] = min(shownAt[command.client], readAt)
             refusedClients = []
         } else if command.effect == .errorReply, newRecords.isEmpty {

@@ -36,7 +36,7 @@ package struct NodeFacts: Hashable, Sendable {
 
     /// The record, if it is valid and holds for this incarnation. If the incarnation is unknown, any valid record holds.
     package var ownRecord: NodeRecord? {
-        guard let text = record, let stored = NodeRecord(text) else { return nil }
+        guard let text = record, let stored = NodeRecord(text), stored != .deposed else { return nil }
         return incarnation == nil || incarnation == stored.incarnation ? stored : nil
     }
 

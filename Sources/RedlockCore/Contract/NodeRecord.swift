@@ -20,7 +20,7 @@ package struct NodeRecord: Hashable, Sendable, CustomStringConvertible {
     package static let name = "redlock:node"
 
     /// What a client leaves on a primary that was replaced. It holds for no incarnation.
-    static let deposed = NodeRecord(incarnation: "deposed", id: 0, cause: .lostData)
+    package static let deposed = NodeRecord(incarnation: "deposed", id: 0, cause: .lostData)
 
     /// The ``NodeFacts/incarnation`` for which the record holds.
     package var incarnation: String

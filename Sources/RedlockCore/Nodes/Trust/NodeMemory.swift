@@ -88,9 +88,9 @@ struct NodeMemory: Sendable {
             let cause = facts.causeOfLoss(wasKnown: before != nil, policy: context.policy)
             let wasOverwritten = facts.record != nil && facts.record != before?.record
             let isNewLoss = isNew || wasOverwritten
-            // The node's refusal of the record may have been lost with the last connection.
-            let mayHaveRefused = isHandshake && proposedID != nil && !isRecordDenied
-            if isNewLoss || writeError != nil || mayHaveRefused {
+            // The node has refused this client's record, or has been flushed again. Holders may not have reclaimed in either case.
+            let isProposalMissing = proposedID != nil && !isRecordDenied
+            if isNewLoss || isProposalMissing {
                 noticeLoss(isNewLoss ? cause : loss.cause, askedAt: askedAt, at: context)
             }
             return facts.clock.map {
