@@ -47,7 +47,8 @@ enum InitCommand {
                 switch outcome {
                 case .made: "was created"
                 case .found: "is there already"
-                case .repaired: "had been emptied, and is repaired; new locks wait for a quarantine"
+                case .repaired:
+                    "had been emptied, and is repaired; new locks wait for a quarantine, and finished runs are forgotten"
                 }
             Console.say("\(address): the table redlock \(state)")
             return true

@@ -25,17 +25,26 @@ extension RunCommand {
             policy: once.policy, configuration: redlock.configuration)
         if let warning = once.lateStartWarning { log.warning(warning, event: "lateStart") }
         let deadline = redlock.deadline(after: max(options.wait, shortestWait))
-        let retriesEnd = ContinuousClock.now + (once.timetable == nil || once.isRerun ? .zero : options.wait)
+        let retriesEnd = ContinuousClock.now + options.wait
         do {
             while true {
                 switch try await redlock.beginRun(&request, kind: .exclusive, until: deadline) {
                 case .begun(let attempt, let holder):
+                    let mayRetry = !hasInput
                     let outcome = try await work(
                         jobs.current, on: attempt, as: holder, options: options, redlock: redlock, log: log)
-                    guard outcome.isWorthRetrying, !jobs.shouldExit,
+                    guard once.timetable != nil, !once.isRerun, outcome.isWorthRetrying, !jobs.shouldExit else {
+                        return outcome
+                    }
+                    guard mayRetry,
                         let pause = request.pause(after: attempt, at: WallClock.microseconds / 1_000),
                         .now + pause < retriesEnd
-                    else { return outcome }
+                    else {
+                        let reason =
+                            mayRetry ? "no retry is due within --wait" : "a retry would not get its standard input"
+                        log.warning("giving up run '\(attempt.run.name)': \(reason)", event: "givesUp")
+                        return outcome
+                    }
                     jobs.prepareNextRun()
                 case .declined(let reason):
                     try report(reason, for: request.run, of: options.resource, once: once, log: log)
@@ -55,6 +64,16 @@ extension RunCommand {
             log.leftToOthers(request.run, of: options.resource, isDone: isDone)
             return .skipped(exitCode: 0)
         }
+    }
+
+    /// Whether an attempt may use up the standard input. A retry would then find nothing to do, and succeed. Schedulers give their
+    /// jobs /dev/null, or a pipe that is empty and closed.
+    private static var hasInput: Bool {
+        var file = stat()
+        guard unsafe fstat(0, &file) == 0, file.st_mode & S_IFMT != S_IFCHR else { return false }
+        var entry = pollfd(fd: 0, events: Int16(POLLIN), revents: 0)
+        _ = unsafe poll(&entry, 1, 0)
+        return entry.revents != POLLHUP
     }
 
     /// Says why no attempt begins. Throws if none is left.
@@ -99,13 +118,10 @@ extension RunCommand {
 }
 
 extension RunCommand.Outcome {
-    /// Whether the command has failed or was stopped by a loss, and nobody had asked it to end.
+    /// Whether the command has failed by itself. After a loss it must not start again, because an operator may have broken its lock.
     fileprivate var isWorthRetrying: Bool {
-        switch self {
-        case .done(let end), .lost(_, let end):
-            (end.exitCode != 0 || end.termination != nil) && end.interruption == nil && !end.wasEndedByUser
-        case .notStarted, .skipped: false
-        }
+        guard case .done(let end) = self else { return false }
+        return end.exitCode != 0 && end.interruption == nil && !end.wasEndedByUser
     }
 }
 

@@ -193,12 +193,14 @@ extension RunCommand {
             guard isScheduled, outcome.exitCode == 0, let signal = outcome.interruption else {
                 return outcome.exitCode
             }
+            let advice =
+                options.job.trustsExitCode ? "" : "; if the command always finishes its work, use --trust-exit-code"
             log.failure(
                 "'\(options.resource)' is not done: the command exited with 0, but signal \(signal) had asked it to end",
                 code: "interrupted",
                 hint: options.once == nil
                     ? ""
-                    : "the next process that asks for the run runs it again; if the command always finishes its work, use --trust-exit-code"
+                    : "the next process that asks for the run runs it again" + advice
             )
             return ExitCode.signal(signal)
         case .skipped(let exitCode): return exitCode

@@ -57,15 +57,17 @@ struct JobWeekTests {
     private func check(runs: [String]) {
         let events = events.withLock { $0 }
         let eventsOfRun = Dictionary(grouping: events, by: \.run)
-        let skipped = events.filter { $0.kind == .runSkipped }.map {
+        let skipped = events.filter { $0.kind == .runSkipped && $0.reason.contains("continues with") }.map {
             ($0.run ?? "")..<String($0.reason.suffix(runs[0].count))
         }
         for run in runs {
             let kinds = eventsOfRun[run, default: []].map(\.kind)
             let failures = kinds.count { $0 == .runFailed }
             let fromSuccess = kinds.drop { $0 != .runSucceeded }
-            #expect(failures <= 3 && fromSuccess.count <= 1, "\(run): \(kinds)")
-            #expect(!fromSuccess.isEmpty || failures > 0 || skipped.contains { $0.contains(run) }, "\(run): \(kinds)")
+            #expect(failures <= 7 && fromSuccess.count <= 1, "\(run): \(kinds)")
+            #expect(
+                !fromSuccess.isEmpty || failures > 0 || kinds.contains(.runSkipped)
+                    || skipped.contains { $0.contains(run) }, "\(run): \(kinds)")
         }
         #expect(events.count { $0.kind == .runSucceeded } > runs.count * 3 / 4)
         #expect(Set(events.map(\.kind)).count == 6 && events.contains { $0.reason.contains("its process died") })

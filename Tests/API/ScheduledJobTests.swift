@@ -48,7 +48,7 @@ struct ScheduledJobTests {
     func failures() async throws {
         let delays = Locked<[Duration]>([])
         let instances = try (0..<3).map { _ in
-            try start { run in
+            try start(JobPolicy(attempts: 3, retryDelay: .seconds(5))) { run in
                 delays.withLock { $0.append(.microseconds(clock.time.wallMicroseconds) - (run.dueTime ?? .zero)) }
                 if run.name.hasSuffix("31Z") { throw Broken() }
             }

@@ -38,7 +38,9 @@ struct JobCommandTests {
 
     @Test("One machine retries a scheduled run for as long as its wait lasts")
     func retries() async throws {
-        let job = "$RUN --every 366d --retry-delay 1ms"
+        let job = "</dev/null $RUN --every 366d --retry-delay 1ms"
+        try await cluster.expect(
+            "echo work | $RUN --every 366d d -- sh -c '! read x'", exits: 1, saying: "standard input")
         try await cluster.expect("\(job) --wait 1h a -- sh -c '[ $REDLOCK_ATTEMPT = 3 ]'")
         try await cluster.expect("\(job) --wait 1h b -- false", exits: 1, saying: "attempt 7", "no attempt is left")
         try await cluster.expect("\(job) -n c -- sh -c '[ $REDLOCK_ATTEMPT = 2 ]'", exits: 1)
@@ -56,7 +58,7 @@ struct JobCommandTests {
 
     @Test("A run that is given up behind another holder is reported, even if a conflict is no failure")
     func givenUp() async throws {
-        cluster.onAll("SET", "r", "another client")
+        cluster.onAll("SET", "r", "another client", "EX", "3600")
         try await cluster.expect("$RUN -n -E 0 --once v1 r -- true", saying: "giving up run 'v1'")
     }
 

@@ -84,7 +84,7 @@ struct JobStoreTests {
         let nodes = try await startNodes(3, on: .redis)
         let redlock = try nodes.patient()
         let key = "job@a:redlock-run"
-        try await redlock.once("job", run: ScheduledRun("a")) { _ in }
+        try await redlock.once("job", run: "a", rememberedFor: .seconds(86_400)) { _ in }
         try await nodes.waitUntilAllHave(key)
         nodes[0].delete(key)
         #expect(try await redlock.once("job", run: ScheduledRun("a")) { _ in true } == nil)
