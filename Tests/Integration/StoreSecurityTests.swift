@@ -33,7 +33,7 @@ struct StoreSecurityTests {
 
     @Test("No option that needs TLS connects to a server without it", arguments: OtherStore.all)
     func plainServer(of store: OtherStore) async throws {
-        let server = try await store.start()
+        let server = try await store.startWithoutTLS()
         let optional = server.url.hasPrefix("etcd") ? [] : ["ssl-mode=PREFERRED", "sslmode=allow"]
         try await expect(
             server.url, accepts: ["ssl=false"] + optional,
@@ -41,7 +41,7 @@ struct StoreSecurityTests {
                 "ssl=true", "sslmode=require", "sslmode=verify-ca", "sslmode=verify-full", "ca=\(authority)", "name=db",
                 "cert=\(pair.certificate)&key=\(pair.key)", "accept-any-certificate=unsafe", "ssl_cert_reqs=required",
                 "ssl_check_hostname=true", "channel_binding=require", "gssencmode=require", "require_auth=gss",
-                "sslnegotiation=direct",
+                "sslnegotiation=direct", "sslcrl=\(stranger)", "ssl_min_protocol_version=TLSv1.3",
             ])
         withExtendedLifetime(server) {}
     }
@@ -56,6 +56,7 @@ struct StoreSecurityTests {
             server.url, accepts: [trusted, "accept-any-certificate=unsafe", "ssl=true&ssl_cert_reqs=none"],
             refuses: [
                 "ssl=true", "ssl_cert_reqs=required", "sslmode=verify-ca", "ca=\(stranger)", "ca=/nowhere",
+                "\(trusted)&sslcrl=/nowhere", "sslmode=require&cert=/nowhere&key=/nowhere",
                 "sslmode=require&ca=\(stranger)", "sslmode=require&ca=/nowhere", "\(trusted)&name=other",
                 "\(trusted)&ssl_min_protocol_version=TLSv9",
             ])
@@ -73,15 +74,17 @@ struct StoreSecurityTests {
     func preferred(on store: SQLStore) async throws {
         let started = try await OtherStore.sql(store).start(certificate: pair.certificate, key: pair.key)
         let server = try #require(started as? any SQLTestServer)
-        let encrypted = store(
-            postgreSQL:
-                "SELECT count(*) FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE ssl AND usename = 'client'",
-            mariaDB: "SHOW GLOBAL STATUS LIKE 'Ssl_finished_accepts'")
-        let before = try server.administrate(encrypted)
+        try server.administrate(store(postgreSQL: "SELECT 1", mariaDB: "ALTER USER client REQUIRE SSL"))
         for (mode, isEncrypted) in [("DISABLED", false), ("PREFERRED", true)] {
             let redlock = try Redlock.patient(["\(server.url)?ssl-mode=\(mode)"])
-            #expect(await redlock.answer() == "granted")
-            #expect(try (server.administrate(encrypted) != before) == isEncrypted, "\(mode)")
+            let isGranted = await redlock.answer() == "granted"
+            // PostgreSQL shows whether a session is encrypted. On the others, this user has no other sessions.
+            let sessions = try server.administrate(
+                store(
+                    postgreSQL:
+                        "SELECT count(*) FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE ssl AND usename = 'client'",
+                    mariaDB: "SELECT 1"))
+            #expect((isGranted && sessions != "0") == isEncrypted, "\(mode)")
             await redlock.shutdown()
         }
         try await expect(server.url, accepts: ["sslmode=require"])

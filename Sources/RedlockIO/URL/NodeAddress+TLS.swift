@@ -55,9 +55,13 @@ extension NodeAddress {
         var wishes = try options.verificationWishes()
         // A plain `ssl=true` leaves the verification to other options.
         let namesVerification = options[.tls]?.lowercased().hasPrefix("verify") == true
-        if sslMode?.verifies == true || namesVerification || verifiesName == true { wishes.append(true) }
+        if sslMode?.verifies == true || namesVerification || verifiesName == true || libpqOptions["sslcrl"] != nil {
+            wishes.append(true)
+        }
 
-        let hasTLSOption = settings != TLSSettings() || options[.acceptAnyCertificate] != nil || wishes.contains(true)
+        let hasTLSOption =
+            settings != TLSSettings() || options[.acceptAnyCertificate] != nil || wishes.contains(true)
+            || libpqOptions["ssl_min_protocol_version"] != nil
         guard parts.scheme.requiresTLS || hasTLSOption || modes.contains(where: \.requiresTLS) else {
             if store == .postgreSQL { libpqOptions["sslmode"] = modes.first?.rawValue }
             prefersTLS = modes.contains { $0 != .disable }

@@ -10,7 +10,8 @@ struct OptionName: CustomStringConvertible {
     private static let sensitiveParts = [
         "ssl", "tls", "cert", "crypt", "cipher", "secur", "verif", "trust", "fingerprint", "auth", "pass", "pwd",
         "secret",
-        "token", "credential", "gss", "krb", "peer", "cafile", "capath", "host", "socket", "proxy", "servername",
+        "token", "credential", "gss", "krb", "binding", "peer", "cafile", "capath", "host", "socket", "proxy",
+        "servername",
         "servertype", "sentinel", "master", "dbname", "dbindex",
     ]
     /// The same for words that are also parts of harmless words, as `port` is of `support`.
@@ -42,7 +43,9 @@ struct OptionName: CustomStringConvertible {
     func mayMatter(withValue value: Substring) -> Bool {
         let onlyPermits = words.first == "allow" && value == "true"
         guard !onlyPermits, !Self.tuningParts.contains(where: letters.contains) else { return false }
-        if ["server", "path"].contains(letters) || URLScheme.tlsWords.contains(value.lowercased()[...]) { return true }
+        if ["server", "path", "name"].contains(letters) || URLScheme.tlsWords.contains(value.lowercased()[...]) {
+            return true
+        }
         return Self.sensitiveParts.contains(where: letters.contains) || !Self.sensitiveWords.isDisjoint(with: words)
     }
 }

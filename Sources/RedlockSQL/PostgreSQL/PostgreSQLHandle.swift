@@ -63,6 +63,10 @@ internal import RedlockCore
         }
         guard !hosts.isEmpty else { throw DialFailure("the host has no address") }
         let tls = address.tls
+        // libpq goes on without these files if it cannot find them.
+        for case let file? in [tls?.certificate, address.libpqOptions["sslcrl"]] where unsafe access(file, R_OK) != 0 {
+            throw DialFailure("cannot read \(file.printable): \(describeError(errno))", kind: .denied)
+        }
         let parameters: KeyValuePairs<String, String?> = [
             "host": hosts.map { _ in tls?.serverName ?? host }.joined(separator: ","),
             "hostaddr": hosts.joined(separator: ","),

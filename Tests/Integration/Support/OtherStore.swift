@@ -49,6 +49,14 @@ enum OtherStore: Sendable, CustomTestStringConvertible {
         }
     }
 
+    /// MySQL makes itself a certificate unless it is told not to.
+    func startWithoutTLS() async throws -> any StoreServer {
+        #if MySQL
+        if case .sql(.mySQL) = self { return try await SQLStore.mySQL.start(settings: ["--tls-version="]) }
+        #endif
+        return try await start()
+    }
+
     func start() async throws -> any StoreServer {
         switch self {
         #if PostgreSQL || MySQL
