@@ -32,7 +32,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 unexport TESTS ONLY SLOW
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help api bench charts check deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-sim sanitize sim lint model mutants uninstall
+.PHONY: help api bench charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-sim sanitize sim lint model mutants uninstall
 help:
 	@echo "make redlock   build the command and the simulator, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
 	@echo "make install   install both programs, with manual pages and completions, below PREFIX (/usr/local)"
@@ -52,6 +52,7 @@ help:
 	@echo "make fuzz      fuzz the readers of replies, keys and arguments for two minutes"
 	@echo "make sim       the simulator: all scenarios, small runs in full, 10,000 seeds"
 	@echo "make mutants   check that the simulator notices each deliberate bug"
+	@echo "make compare   run this library, redis-py and pottery through the same faults on real servers (ten minutes)"
 	@echo "make charts    draw the charts of the documentation anew, with the simulator"
 	@echo "make model     check the rules, and broken variants of them, in a model for spin (installs spin if it is missing)"
 	@echo "make docs      the pages of the API; fails on a public symbol without documentation"
@@ -153,8 +154,9 @@ lint:
 
 sim: redlock-sim
 	@sim=$(built)-sim; set -e; \
-	"$$sim" scenario run --all; "$$sim" explore --depth 1; "$$sim" coverage; "$$sim" cost; \
-	"$$sim" determinism --seeds 500; "$$sim" sweep --seeds $(SIM_SEEDS) --regressions Simulation/Regressions; \
+	"$$sim" run Simulation/Scenarios/*/*.sim Simulation/Regressions/*.sim; \
+	"$$sim" explore --depth 1; "$$sim" coverage Simulation/Scenarios/*/*.sim; "$$sim" cost; \
+	"$$sim" determinism --seeds 500; "$$sim" sweep --seeds $(SIM_SEEDS); \
 	"$$sim" sweep --profile fencing --seed 72000000 --seeds $(SIM_SEEDS); \
 	for profile in clock amnesia chaos operators rollout modes stores restarts; do \
 		"$$sim" determinism --profile $$profile --seeds 20; \
@@ -168,6 +170,9 @@ mutants: redlock-sim
 # Draws the charts of the documentation anew.
 charts: redlock-sim
 	@.ci/charts $(built)-sim
+
+compare: redlock-sim
+	@.ci/compare $(built)-sim
 
 model:
 	@.ci/model

@@ -80,13 +80,21 @@ let command: [Target] = [
     .executableTarget(name: "RedlockMain", dependencies: ["RedlockCLI"]),
 ]
 
+/// The scenarios that the simulator needs outside of this repository: those that run by name, and the workloads of some mutants.
+let embeddedScenarios = [
+    "well-known/failover", "well-known/kleppmann-clock-jump", "well-known/kleppmann-pause",
+    "well-known/restart-without-persistence",
+    "load/acquires-beside-leases", "load/burst", "load/extension-in-burst", "load/many-leases", "load/slow-turns",
+    "load/urgent-extensions",
+]
+
 let simulation: [Target] = [
     .target(
         name: "RedlockSimulation",
         dependencies: [
             "RedlockCommandSupport", "RedlockCore", "RedlockJobs", "RedlockJSON", "RedlockNodeModel", "RedlockPlatform",
         ],
-        path: "Simulation/Library"),
+        path: "Simulation/Library", resources: embeddedScenarios.map { .embedInCode("../Scenarios/\($0).sim") }),
     // Real servers of every store on this machine, and a proxy that disturbs connections to them.
     .target(
         name: "RedlockServers",

@@ -4,18 +4,22 @@ import RedlockSimulation
 /// `coverage`: a check that never runs under the shipped defaults says nothing about the product.
 enum CoverageCommand {
     static let subcommand = Subcommand(
-        "coverage", summary: "checks that the default settings exercise every invariant",
+        "coverage", operands: "[FILE...]", summary: "checks that the default settings exercise every invariant",
         options: [.init("seeds", value: .text("N"), help: "most seeds of each profile (100)")],
-        run: { try run(seeds: $0.number("seeds", 0...1_000_000, otherwise: 100)).rawValue })
+        run: {
+            try run(
+                scenarios: try DescriptionLines.scenarios($0), seeds: $0.number("seeds", 0...1_000_000, otherwise: 100)
+            ).rawValue
+        })
 
-    private static func run(seeds: Int) -> ExitCode {
+    private static func run(scenarios: [Scenario], seeds: Int) -> ExitCode {
         var missing = Oracle.allCases.filter { $0 != .canary }
         var totals = SweepTotals()
         func run(_ schedules: [FaultSchedule]) {
             for schedule in schedules where schedule.options.hasDefaultSettings { Sweep.run(schedule, into: &totals) }
             missing.removeAll { totals.checked(by: $0) > 0 }
         }
-        run(Scenario.all.map(\.schedule))
+        run(scenarios.map(\.schedule))
         for seed in 0..<UInt64(seeds) where !missing.isEmpty {
             run(Profile.allCases.map { FaultSchedule(random: seed, profile: $0) })
         }

@@ -3,24 +3,41 @@ import RedlockSimulation
 
 /// The lines of a description: those of the file that the command names, and then its options.
 ///
-/// An option replaces what the file says about the same setting. Faults add up.
+/// An option replaces what the file says about the same setting. Faults add up. What the file expects holds only for the file as it is.
 struct DescriptionLines {
     private(set) var lines: [RunDescription.Line]
 
+    static let wellKnown = Scenario.wellKnown.keys.sorted()
+
     static let help = """
         FILE has the same options, one on each line, without the dashes and quotes:
-            nodes 3          # a comment
-            at 10s kill node 2 for 5s
-        Options override its settings, and add to its faults.
+          nodes 3          # a comment
+          at 10s kill node 2 for 5s
+        Options override its settings, and add to its faults. These files are built in:
+          \(wellKnown.joined(separator: ", "))
         """
 
-    init(_ arguments: Arguments, options: [Option] = RunDescription.options) throws {
-        let given = options.flatMap { option in
-            arguments.values(option.name).map { (name: option.name, value: option.value == nil ? "on" : $0) }
+    /// - Parameter file: Nil for the command's only operand, if it has one.
+    init(_ arguments: Arguments, file: String? = nil, options: [Option] = RunDescription.options) throws {
+        let given = options.flatMap { option in arguments.values(option.name).map { (name: option.name, value: $0) } }
+        let overridden = Set(given.flatMap { [RunDescription.setting(of: $0), "expect"] }).subtracting(
+            FaultDescription.timings)
+        let text = try (file ?? arguments.words(atMost: 1).first).map(Self.text) ?? ""
+        lines = RunDescription.lines(in: text).filter { !overridden.contains(RunDescription.setting(of: $0)) } + given
+    }
+
+    /// Each file that the command names, with the command's options.
+    static func scenarios(_ arguments: Arguments) throws -> [Scenario] {
+        if let output = RunCommand.outputs.map(\.name).first(where: arguments.has) {
+            throw UsageError("--\(output) needs a single run")
         }
-        let overridden = Set(given.map(Self.setting)).subtracting(FaultDescription.timings)
-        lines =
-            try arguments.words(atMost: 1).flatMap(Self.read).filter { !overridden.contains(Self.setting($0)) } + given
+        return try arguments.words(atMost: 10_000).map { file in
+            do {
+                return try Scenario(file, description: DescriptionLines(arguments, file: file).description())
+            } catch let error as UsageError {
+                throw UsageError("\(file): \(error)")
+            }
+        }
     }
 
     /// Removes the lines of this name, and returns their values.
@@ -38,18 +55,13 @@ struct DescriptionLines {
         return description
     }
 
-    /// The setting that a line decides.
-    private static func setting(_ line: RunDescription.Line) -> String {
-        line.name == "vary" ? String(line.value.prefix { $0 != "=" }) : line.name
-    }
-
-    /// Also reads lines that were copied from a command, with their dashes, quotes and backslashes.
-    private static func read(_ path: String) throws -> [RunDescription.Line] {
-        try File.text(path).split(whereSeparator: \.isNewline).compactMap { line in
-            let words = line.prefix { $0 != "#" }.filter { !"'\"\\".contains($0) }.split(whereSeparator: \.isWhitespace)
-            return words.first.map { name in
-                (String(name.trimmingPrefix("--")), words.count == 1 ? "on" : words.dropFirst().joined(separator: " "))
+    /// A user's own file comes before a built-in one of the same name.
+    private static func text(of file: String) throws -> String {
+        do { return try File.text(file) } catch {
+            guard let text = Scenario.wellKnown[file] else {
+                throw UsageError("\(error); name a file, \(wellKnown.alternatives)")
             }
+            return text
         }
     }
 }

@@ -20,11 +20,12 @@ enum ExperimentCommand {
                 help: "write results.csv, charts, timelines and index.html into this folder"),
             .jobs,
         ] + RunDescription.options,
+
         notes: """
             \(DescriptionLines.help)
 
             Example:
-                redlock-sim experiment --vary nodes=1,3,5 --vary lock=textbook,default \\
+                redlock-sim experiment --vary nodes=1,3,5 --vary lock=textbook,swift-redlock \\
                     --every '30s kill node any for 2s' --duration 2m --out results
             """,
         run: { try await run($0).rawValue })
@@ -32,6 +33,7 @@ enum ExperimentCommand {
     private static func run(_ arguments: Arguments) async throws -> ExitCode {
         var lines = try DescriptionLines(arguments, options: axesAndSeeds + RunDescription.options)
         let axes = try lines.take("vary").map(Experiment.Axis.init)
+        guard !arguments.has("expect") else { throw UsageError("--expect is for `redlock-sim run`") }
         let counts = lines.take("seeds")
         guard counts.count <= 1 else { throw UsageError("--seeds is given twice") }
         let seeds = try SettingValue(name: "--seeds", text: counts.first ?? "50").integer(in: 1...100_000)
@@ -41,16 +43,23 @@ enum ExperimentCommand {
         try arguments.value("out").map(File.makeFolder)
         Console.say(experiment.setup + [""])
 
-        let samples = try await Parallel.map(count: experiment.runs, of: "runs", jobs: jobs, experiment.run)
+        Interruption.watch()
+        let samples = try await Parallel.run(
+            count: experiment.runs, of: "runs", jobs: jobs, start: [Experiment.Sample](),
+            work: { number, samples in
+                samples.append(try experiment.run(number))
+                return !Interruption.isWanted
+            }, add: { $0 += $1 })
         let result = ExperimentResult(experiment, samples: samples)
         Console.say(result.lines)
-        if let folder = arguments.value("out") {
+        if let folder = arguments.value("out"), !result.rows.isEmpty {
+            File.remove(in: folder, where: ExperimentResult.isOutput)
             for file in result.files { try File.write(file.text, to: "\(folder)/\(file.name)") }
             _ = try await Parallel.map(count: result.rows.count, of: "timelines", jobs: jobs) { index in
                 try result.timeline(of: result.rows[index]).map { try File.write($0.text, to: "\(folder)/\($0.name)") }
             }
             Console.say("Charts, timelines and CSV: \(folder)/index.html")
         }
-        return result.hasBug ? .safety : .asExpected
+        return result.hasBug ? .safety : Interruption.isWanted ? .inconclusive : .asExpected
     }
 }

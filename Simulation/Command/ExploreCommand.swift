@@ -1,5 +1,4 @@
 import RedlockCommandSupport
-internal import RedlockJSON
 import RedlockSimulation
 
 /// `explore`: tries every set of a few deviations in small runs.
@@ -59,9 +58,9 @@ enum ExploreCommand {
         Console.say("\(simulation.name): \(violation.oracle.rawValue) at \(Format.seconds(violation.at))")
         Console.say(([violation.message] + failure.schedule.faults.map(\.sentence)).map { "  " + $0 })
         if let folder {
-            let path = "\(folder)/\(violation.oracle.rawValue)-\(simulation.name).json"
-            try File.write(failure.schedule.json.pretty, to: path)
-            Console.say("  redlock-sim replay \(path)")
+            let path = "\(folder)/\(violation.oracle.rawValue)-\(simulation.name).sim"
+            try File.write(failure.schedule.text, to: path)
+            Console.say("  redlock-sim run \(path)")
         }
         return ExitCode(violation)
     }

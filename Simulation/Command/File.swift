@@ -62,9 +62,9 @@ enum File {
         }
     }
 
-    /// Returns the paths of the `.json` files in a folder, sorted by name; none if there is no such folder.
-    static func schedules(in folder: String) -> [String] {
-        (Folder.names(in: folder) ?? []).filter { $0.hasSuffix(".json") }.map { folder + "/" + $0 }
+    /// Deletes the files of a folder that have such a name.
+    static func remove(in folder: String, where matches: (String) -> Bool) {
+        for name in Folder.names(in: folder) ?? [] where matches(name) { unsafe unlink("\(folder)/\(name)") }
     }
 
     private static func failure(_ what: String, path: String) -> Failure {

@@ -7,17 +7,19 @@ import RedlockSimulation
 /// `live`: runs a schedule on real servers and real processes.
 enum LiveCommand {
     static let subcommand = Subcommand(
-        "live", operands: "[FILE]", summary: "runs the same description on real servers, in real time",
+        "live", operands: "[FILE...]", summary: "runs the same description on real servers, in real time",
         options: RunDescription.options + RunCommand.outputs
             + [
                 Option(
-                    "scenario", value: .text("NAME"), help: "run this scenario instead; `scenario list` has the names"),
-                Option("schedule", value: .input("FILE"), help: "run a saved schedule instead"), .stretch,
+                    "client", value: .text("COMMAND"), help: "test another lock: this shell command starts its adapter"),
+                Option("times", value: .text("N"), help: "run each FILE so often, and check what it expects (1)"),
+                Option("jobs", value: .text("J"), help: "concurrent runs of several files (4)"), .stretch,
                 Option("compose", value: .input("FILE"), help: "use the running cluster of this compose file"), .tls,
             ].under("Real servers"),
+
         notes: """
             It starts its own servers on this machine, so redis-server must be installed.
-            With --profile, it is a soak test of 50 clients and 20 locks.
+            docs/guides/adapters.md has the protocol of --client.
 
             Example:
                 redlock-sim live --nodes 1 --at '5s restart node 1' --duration 15s
@@ -26,14 +28,21 @@ enum LiveCommand {
 
     private static func run(_ arguments: Arguments) throws -> ExitCode {
         Interruption.watch()
+        guard arguments.operands.count <= 1, !arguments.has("times") else {
+            try refuse(["client", "compose"], in: arguments, because: "it needs a single run")
+            guard !arguments.operands.isEmpty else { throw UsageError("--times needs a FILE") }
+            return try LiveScenarioCommand.run(DescriptionLines.scenarios(arguments), arguments: arguments)
+        }
+        let description = try RunDescription(DescriptionLines(arguments).lines)
         let cluster = try arguments.value("compose").map { try ComposeCluster(file: $0) }
-        let schedule = try schedule(arguments)
+        let schedule = try schedule(of: description, arguments: arguments)
         if let obstacle = schedule.obstacle { throw UsageError(obstacle) }
         Console.say(Explanation.lines(schedule))
-        let result = try LiveRunner.run(schedule, on: cluster, usesTLS: arguments.has("tls"))
+        let result = try LiveRunner.run(
+            schedule, on: cluster, adapter: arguments.value("client"), usesTLS: arguments.has("tls"))
         let command = CommandLine.arguments.dropFirst().map { $0.contains(" ") ? " '\($0)'" : " \($0)" }.joined()
         try RunCommand.present(
-            RunReport(schedule, outcome: result.outcome, trace: result.trace, command: "redlock-sim" + command),
+            RunReport(result.schedule, outcome: result.outcome, trace: result.trace, command: "redlock-sim" + command),
             arguments: arguments)
         Console.say(["", "This machine delayed the faults by at most \(Format.measured(result.lateness))."])
         if schedule.options.load == nil { Console.say(result.notes) }
@@ -43,26 +52,36 @@ enum LiveCommand {
         }
         if result.isInterrupted { Console.say("interrupted; all servers and clients were stopped") }
 
+        // What a file expects is about this library.
+        let isJudged = arguments.has("expect") || !description.expectations.isEmpty && !arguments.has("client")
+        if isJudged, !result.isInterrupted { return RunCommand.report(description.differences(in: result)) }
         guard result.outcome.verdict == .held else { return ExitCode(result.outcome) }
         guard result.leaks.isEmpty else { return .liveness }
         let isComplete = !result.isInterrupted && result.verdict.isProgressChecked && result.outcome.grants > 0
         return isComplete ? .asExpected : .inconclusive
     }
 
-    private static func schedule(_ arguments: Arguments) throws -> FaultSchedule {
-        let lines = try DescriptionLines(arguments)
-        let sources = ["scenario", "schedule"].filter(arguments.has) + lines.lines.prefix(1).map(\.name)
-        guard sources.count <= 1 else { throw UsageError("--\(sources[0]) and --\(sources[1]) cannot be combined") }
-        if let name = arguments.value("scenario") {
-            let stretch = try arguments.number("stretch", 1...100, otherwise: Int(FaultSchedule.usualStretch))
-            return try RedlockSim.scenario(name).live(stretch: Int64(stretch))
-        }
-        guard !arguments.has("stretch") else { throw UsageError("--stretch needs --scenario") }
-        if let path = arguments.value("schedule") { return try RedlockSim.schedule(at: path) }
-        let description = try RunDescription(lines.lines)
+    private static func schedule(of description: RunDescription, arguments: Arguments) throws -> FaultSchedule {
         try description.refuse(["mutant"], because: "real clients run the library as it ships")
-        return try description.settings["profile"] == nil
-            ? description.schedule() : soak(description, arguments: arguments)
+        var schedule =
+            try description.settings["profile"] == nil ? description.plan() : soak(description, arguments: arguments)
+        if arguments.has("client") {
+            let ownSettings = [
+                "lock", "quarantine", "fencing", "clock-watch", "drift-factor", "node-timeout", "connect-timeout",
+                "profile", "tls",
+            ]
+            try refuse(ownSettings, in: arguments, because: "with --client, the adapter configures its library")
+            schedule.options.lock = .adapter
+        }
+        if !schedule.options.hasShortTimeouts {
+            try refuse(["stretch"], in: arguments, because: "this run has real times already")
+        }
+        let stretch = try arguments.number("stretch", 1...100, otherwise: Int(FaultSchedule.usualStretch))
+        return schedule.forRealMachine(stretch: Int64(stretch))
+    }
+
+    private static func refuse(_ options: [String], in arguments: Arguments, because reason: String) throws {
+        if let name = options.first(where: arguments.has) { throw UsageError("--\(name) cannot be used: \(reason)") }
     }
 
     /// Draws the faults of a profile that these servers can have.
@@ -87,10 +106,12 @@ enum LiveCommand {
 /// Runs a schedule on this machine, with this program as the client.
 enum LiveRunner {
     static func run(
-        _ schedule: FaultSchedule, on cluster: ComposeCluster? = nil, usesTLS: Bool = false, isQuiet: Bool = false
+        _ schedule: FaultSchedule, on cluster: ComposeCluster? = nil, adapter: String? = nil, usesTLS: Bool = false,
+        isQuiet: Bool = false
     ) throws -> LiveResult {
         var setup = LiveRun.Setup(schedule, program: executablePath)
         setup.cluster = cluster
+        setup.adapter = adapter
         setup.usesTLS = usesTLS
         setup.isInterrupted = { Interruption.isWanted }
         if !isQuiet { setup.progress = { Console.progress($0) } }

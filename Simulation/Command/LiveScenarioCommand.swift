@@ -3,7 +3,7 @@ import RedlockLive
 import RedlockPlatform
 import RedlockSimulation
 
-/// `scenario run --live`: runs named scenarios on real servers, and shows the simulator's verdict beside the real one.
+/// `live` with several files: runs scenarios on real servers, and shows the simulator's verdict beside the real one.
 enum LiveScenarioCommand {
     /// How often a run is tried if the machine is too busy for it.
     private static let tries = 3
@@ -20,10 +20,6 @@ enum LiveScenarioCommand {
         let times = try arguments.number("times", 1...1_000, otherwise: 1)
         let stretch = Int64(try arguments.number("stretch", 1...100, otherwise: Int(FaultSchedule.usualStretch)))
         let jobs = try arguments.number("jobs", 1...64, otherwise: 4)
-        for option in RunCommand.outputs.map(\.name) where arguments.has(option) {
-            throw UsageError("--live writes no files; use redlock-sim live --scenario NAME --\(option) FILE")
-        }
-        Interruption.watch()
         let live = scenarios.filter { $0.obstacle == nil }
         Console.say(
             "\(live.count) scenarios on real servers, \(times) times each, \(jobs) at a time, \(stretch) times as slow")
@@ -49,7 +45,7 @@ enum LiveScenarioCommand {
                 let result = try LiveRunner.run(scenario.live(stretch: stretch), usesTLS: usesTLS, isQuiet: true)
                 guard !result.isInterrupted else { break }
                 trial = Trial(
-                    verdict: result.outcome.verdict, differences: scenario.check(result),
+                    verdict: result.outcome.verdict, differences: scenario.description.differences(in: result),
                     isUntimely: result.lateness > Scenario.maximumLateness)
             } catch {
                 return Trial(error: "\(error)")

@@ -1,5 +1,4 @@
 import RedlockCommandSupport
-internal import RedlockJSON
 import RedlockSimulation
 
 /// `mutants`: breaks one rule at a time, and requires that the simulation notices.
@@ -42,7 +41,7 @@ enum MutantCommand {
                 var shrinker = Shrinker(MutantSearch(mutant).schedule(kill.seed, isBroken: true))
             {
                 shrinker.shrink()
-                try File.write(shrinker.schedule.json.pretty, to: "\(folder)/mutant-\(mutant.name).json")
+                try File.write(shrinker.schedule.text, to: "\(folder)/mutant-\(mutant.name).sim")
             }
         }
         Console.say("\(mutants.count - survivors) of \(mutants.count) killed within \(budget) seeds each")

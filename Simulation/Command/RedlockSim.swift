@@ -1,5 +1,4 @@
 import RedlockCommandSupport
-internal import RedlockJSON
 import RedlockLive
 import RedlockSimulation
 
@@ -12,11 +11,11 @@ enum RedlockSim {
             1 a bug in exclusion, 3 a bug in progress, 64 wrong usage.
             """,
         subcommands: [
-            RunCommand.subcommand, ExperimentCommand.subcommand, RunCommand.faults, ScenarioCommand.subcommand,
+            RunCommand.subcommand, ExperimentCommand.subcommand, RunCommand.faults,
             LiveCommand.subcommand,
         ],
         forMaintainers: [
-            SweepCommand.sweep, ReplayCommand.replay, ReplayCommand.shrink, MutantCommand.subcommand,
+            SweepCommand.sweep, ShrinkCommand.subcommand, MutantCommand.subcommand,
             ExploreCommand.subcommand, SweepCommand.determinism, CoverageCommand.subcommand, CostCommand.subcommand,
         ])
 
@@ -33,26 +32,6 @@ enum RedlockSim {
         return mutant
     }
 
-    static func scenario(_ name: String) throws -> Scenario {
-        guard let scenario = Scenario.named(name) else {
-            throw UsageError("there is no scenario '\(name)'; `redlock-sim scenario list` has the names")
-        }
-        return scenario
-    }
-
-    static func schedule(at path: String) throws -> FaultSchedule {
-        let bytes = try File.read(path)
-        do {
-            let schedule = try FaultSchedule(json: JSON(parsing: bytes))
-            _ = try schedule.mutant.map(mutant)
-            return schedule
-        } catch let error as JSON.ParseError {
-            throw UsageError("\(path): \(error)")
-        } catch let error as ScheduleError {
-            throw UsageError("\(path): \(error)")
-        }
-    }
-
 }
 
 /// Options that several subcommands take.
@@ -63,11 +42,12 @@ extension Option {
         "mutant", value: .text("NAME"), help: "break this rule; `mutants --list` names the rules")
     static let timeLimit = Option("time-limit", value: .text("TIME"), help: "stop after this time: 60s, 2m")
     static let stretch = Option(
-        "stretch", value: .text("S"), help: "slow real runs down by this factor (\(FaultSchedule.usualStretch))")
+        "stretch", value: .text("S"),
+        help: "slow the built-in scenarios down by this factor (\(FaultSchedule.usualStretch))")
     static let tls = Option("tls", help: "connect the clients by TLS")
     static let saveFolder = Option("save", value: .outputFolder("FOLDER"), help: "save the schedules of failures")
     static let saveFile = Option(
-        "save", value: .output("FILE"), help: "save the run in the internal format of `replay` and `shrink`")
+        "save", value: .output("FILE"), help: "save the run as a FILE, with its random faults written out")
     static let trace = Option("trace", value: .output("FILE"), help: "write every step as a line of JSON")
     static let html = Option("html", value: .output("FILE"), help: "write the timeline as a web page")
     static let json = Option("json", value: .output("FILE"), help: "write the result as JSON")

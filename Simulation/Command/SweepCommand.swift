@@ -10,10 +10,14 @@ enum SweepCommand {
     static let sweep = Subcommand(
         "sweep", operands: "[FILE]", summary: "searches many random runs for bugs",
         options: options + [
-            .init("regressions", value: .input("FOLDER"), help: "first replay the schedules in this folder"), .json,
+            .json,
             .saveFolder,
         ],
-        notes: "Without a workload or a fault, it uses --profile tolerated.",
+        notes: Page.wrapped(
+            "--profile NAME draws the workload, the faults and the settings that are not given: "
+                + "\(Profile.allCases.map(\.rawValue).alternatives). Without a workload or a fault, it is tolerated. "
+                + "--mutant NAME adds a bug of `mutants --list`. `run` takes both options too."
+        ).joined(separator: "\n"),
         run: { try await sweep($0).rawValue })
 
     static let determinism = Subcommand(
@@ -32,12 +36,11 @@ enum SweepCommand {
     private static let bugLimit = 16
 
     private static func sweep(_ arguments: Arguments) async throws -> ExitCode {
-        let regressions = try arguments.values("regressions").flatMap(replayRegressions)
         let report = try await run(arguments, repeatingEvery: Sweep.repeated)
         Console.say(report.lines)
         try arguments.write(report.json.pretty, toFileOf: "json")
         try arguments.value("save").map(report.save)
-        return regressions.isEmpty ? report.exitCode : .safety
+        return report.exitCode
     }
 
     private static func run(_ arguments: Arguments, repeatingEvery repeated: UInt64) async throws -> SweepReport {
@@ -58,13 +61,4 @@ enum SweepCommand {
         return SweepReport(description: description, totals: totals, elapsed: begin.duration(to: .now))
     }
 
-    /// Replays old failures, which must not return. Returns the paths of those that did.
-    private static func replayRegressions(in folder: String) throws -> [String] {
-        let files = File.schedules(in: folder)
-        guard !files.isEmpty else { throw UsageError("--regressions: \(folder) has no .json file") }
-        let failed = try files.filter { try RedlockSim.schedule(at: $0).simulate().verdict == .violated }
-        Console.say(
-            ["\(failed.count) of \(files.count) regressions failed."] + failed.map { "  redlock-sim replay \($0)" })
-        return failed
-    }
 }

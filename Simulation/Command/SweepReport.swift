@@ -76,9 +76,9 @@ struct SweepReport {
     func save(in folder: String) throws {
         for var shrinker in bugs.compactMap({ Shrinker($0.schedule) }) {
             shrinker.shrink()
-            let path = "\(folder)/\(shrinker.oracle.rawValue)-\(shrinker.schedule.seed).json"
-            try File.write(shrinker.schedule.json.pretty, to: path)
-            Console.say("redlock-sim replay \(path)")
+            let path = "\(folder)/\(shrinker.oracle.rawValue)-\(shrinker.schedule.seed).sim"
+            try File.write(shrinker.schedule.text, to: path)
+            Console.say("redlock-sim run \(path)")
         }
     }
 

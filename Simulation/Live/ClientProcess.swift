@@ -16,21 +16,25 @@ package enum ClientProcess {
     /// Runs until an order to stop, or until the process that started it is gone.
     package static func run(_ text: String) async throws {
         guard let json = try? JSON(parsing: text), case .array(let urls)? = json["nodes"],
-            case .number(let seed)? = json["seed"], let simulation = json["schedule"],
-            let configuration = json["configuration"].flatMap(ClientConfiguration.init)
+            case .number(let client)? = json["client"], case .number(let epoch)? = json["epoch"],
+            case .string(let path)? = json["description"], let description = Folder.text(of: path)
         else { throw BadConfiguration() }
-        let schedule = try RedlockSimulation.FaultSchedule(json: simulation)
-        let options = schedule.options
+        let schedule = try RunDescription(text: description).plan()
+        let options = schedule.options.asSeen(by: Int(client))
+        let seed = schedule.seed &+ UInt64(client * 1_000 + epoch)
         let output = Output()
         let nodes = urls.compactMap { if case .string(let url) = $0 { url } else { nil } }
         let reporter = EventReporter(nodes: nodes, output: output)
-        var settings = configuration.redlock
+        var settings = Redlock.Configuration(schedule, client: Int(client))
         settings.observe { reporter.handle($0) }
-        let redlock = try Redlock(nodes: nodes, configuration: settings)
+        let lock: any LockUnderTest =
+            json["adapter"] == true
+            ? Adapter(output: output) { reporter.handle(Redlock.Event(kind: .renewed)) }
+            : try Redlock(nodes: nodes, configuration: settings)
         let contenders = (0..<options.workersPerClient).map { worker in
             Contender(
-                worker, redlock: redlock, options: options,
-                using: Randomness(seed: UInt64(bitPattern: seed), purpose: .workload, index: worker), output: output)
+                worker, lock: lock, options: options,
+                using: Randomness(seed: seed, purpose: .workload, index: worker), output: output)
         }
         reporter.contenders = contenders
         var work: [Task<Void, Never>] = []
@@ -56,12 +60,12 @@ package enum ClientProcess {
                 for contender in contenders { contender.stop() }
                 for task in work { await task.value }
                 for contender in contenders { await contender.end() }
-                await redlock.shutdown()
+                await lock.shutdown()
                 return
             case .shutdown:
                 for contender in contenders { contender.stop() }
                 // Holders are notified, and finish under the lock.
-                await redlock.shutdown()
+                await lock.shutdown()
                 for task in work { await task.value }
                 for contender in contenders { await contender.end() }
                 return
@@ -82,12 +86,15 @@ package enum ClientProcess {
     }
 
     /// The argument with which a client process starts.
-    static func configuration(
-        nodes: [String], seed: UInt64, schedule: RedlockSimulation.FaultSchedule, client: ClientConfiguration
-    ) -> String {
+    ///
+    /// - Parameters:
+    ///   - epoch: Counts the processes of this client.
+    ///   - description: The path of the run's file.
+    static func configuration(client: Int, epoch: Int, nodes: [String], description: String, hasAdapter: Bool) -> String
+    {
         JSON.record([
-            "nodes": .array(nodes.map { .string($0) }), "seed": .number(Int64(bitPattern: seed)),
-            "schedule": schedule.json, "configuration": client.json,
+            "client": JSON(client), "epoch": JSON(epoch), "nodes": .array(nodes.map { .string($0) }),
+            "description": .string(description), "adapter": .bool(hasAdapter),
         ]).text
     }
 }

@@ -30,6 +30,8 @@ struct ClientReport: Hashable, Sendable {
         case noProgress = "no-progress"
         /// The node `other` is in quarantine until `value`.
         case quarantined
+        /// The program of an ``Adapter`` has broken the protocol; `text` says how.
+        case adapterFailed = "adapter-failed"
         /// A worker makes no more requests.
         case ended
     }

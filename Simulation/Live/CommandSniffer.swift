@@ -92,7 +92,9 @@ enum WireOwnerID {
         guard let position = words.firstIndex(where: { resources[$0] != nil }),
             let resource = resources[words[position]]
         else { return nil }
-        guard let index = words[(position + 1)...].firstIndex(where: isOwnerID) else { return nil }
+        // The values of other libraries have any form.
+        let isSet = position == 1 && words.count > 3 && String(decoding: words[0], as: UTF8.self).uppercased() == "SET"
+        guard let index = isSet ? 2 : words[(position + 1)...].firstIndex(where: isOwnerID) else { return nil }
         return Match(
             ownerID: String(decoding: words[index].prefix(length), as: UTF8.self), resource: resource,
             isRelease: index == words.count - 1 || words.last == [UInt8]("quietly".utf8))

@@ -9,7 +9,7 @@ internal import RedlockSimulation
 final class Contender: Sendable {
     /// A lease that the worker holds, by its number in this process.
     private struct Holding {
-        let lease: Lease
+        let lease: any LeaseUnderTest
         let number: Int
         let resource: Int
         var isLost = false
@@ -31,14 +31,14 @@ final class Contender: Sendable {
     static let writeTime: Int64 = 5_000_000
 
     private let number: Int
-    private let redlock: Redlock
+    private let lock: any LockUnderTest
     private let options: SimulationOptions
     private let output: Output
     private let state: Locked<State>
 
-    init(_ number: Int, redlock: Redlock, options: SimulationOptions, using random: Randomness, output: Output) {
+    init(_ number: Int, lock: any LockUnderTest, options: SimulationOptions, using random: Randomness, output: Output) {
         self.number = number
-        self.redlock = redlock
+        self.lock = lock
         self.options = options
         self.output = output
         state = Locked(State(random: random))
@@ -76,8 +76,8 @@ final class Contender: Sendable {
         asked.other = state.withLock { $0.arrivedAt }.map { asked.at - $0 } ?? 0
         output.write(asked)
         do {
-            let lease = try await redlock.acquire(
-                Resource(LiveKeys.key(of: resource)), ttl: .nanoseconds(ttl), waitingUpTo: .nanoseconds(wait),
+            let lease = try await lock.lease(
+                on: LiveKeys.key(of: resource), ttl: .nanoseconds(ttl), wait: .nanoseconds(wait),
                 autoRenew: autoRenew)
             handleGrant(lease, resource: resource)
         } catch {
@@ -89,7 +89,7 @@ final class Contender: Sendable {
         }
     }
 
-    private func handleGrant(_ lease: Lease, resource: Int) {
+    private func handleGrant(_ lease: any LeaseUnderTest, resource: Int) {
         let now = MachineClock.now()
         let end = lease.validUntil.machineTime
         let hold = Self.holdNumbers.withLock { count in
@@ -163,7 +163,7 @@ final class Contender: Sendable {
 
     private func check(_ holding: Holding) -> Bool {
         let isLost = state.withLock { $0.holding?.isLost ?? true }
-        guard !isLost, holding.lease.isValid,
+        guard !isLost,
             holding.lease.remaining.nanoseconds > Self.writeTime + max(Self.writeTime, options.checkToWrite)
         else {
             report(.writeRefused, holding: holding)

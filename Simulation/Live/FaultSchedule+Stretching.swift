@@ -36,8 +36,10 @@ extension FaultSchedule {
         return schedule
     }
 
-    /// Whether the times may grow. If a log is synced every second, the scenario must keep to real seconds.
-    var mayBeStretched: Bool { options.persistence != .aofEverySecond }
+    /// Stretches a script with short timeouts. If a log is synced every second, the script must keep to real seconds.
+    package func forRealMachine(stretch: Int64) -> FaultSchedule {
+        options.hasShortTimeouts ? stretched(by: options.persistence == .aofEverySecond ? 1 : stretch) : self
+    }
 
     /// The schedule without faults that cannot be applied to real processes from outside. For random schedules.
     package var withoutImpossibleFaults: FaultSchedule {
@@ -49,6 +51,16 @@ extension FaultSchedule {
     /// Why the schedule cannot be run for real; nil if it can.
     package var obstacle: String? {
         if mutant != nil { return "a mutant cannot be run for real: real clients run the library as it ships" }
+        if options.lock == .textbook {
+            return
+                "the textbook lock is only simulated; for a real one, use --client with the pottery adapter of the guide"
+        }
+        if options.lock == .adapter, script.contains(where: { [.extend, .cancel].contains($0.action) }) {
+            return "an adapter only acquires and releases; remove the steps that extend or cancel"
+        }
+        if options.load?.interval != nil, faults.contains(where: { $0.awaitsHolder && $0.kind == .clientCrash }) {
+            return "with a rate, real clients must know in advance which of them is killed; give its number"
+        }
         if let fault = faults.first(where: { $0.obstacle != nil }) {
             return "\"\(fault.sentence)\" cannot be run for real: \(fault.obstacle!)"
         }
@@ -62,9 +74,9 @@ extension FaultSchedule {
         }
         if options.rollout != nil { return "a rollout cannot be run for real: its clients keep their list of nodes" }
         if options.logTime > 0 {
-            return "log_time_us cannot be run for real: a server writes its log as fast as it can"
+            return "log-time cannot be run for real: a server writes its log as fast as it can"
         }
-        if options.writeDelay > 0 { return "write_delay_us cannot be run for real: a client writes as soon as it can" }
+        if options.writeDelay > 0 { return "write-delay cannot be run for real: a client writes as soon as it can" }
         if options.maximumHolds + options.maximumAttempts > 0 { return Self.oneLimit }
         for client in 0..<options.clients {
             let steps = script.filter { $0.action == .acquire && $0.worker / options.workersPerClient == client }

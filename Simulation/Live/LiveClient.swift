@@ -13,11 +13,9 @@ final class LiveClient: @unchecked Sendable {
     private let urls: [String]
     /// Controls the wall clock of the process; nil without the shim.
     let clock: ClockControl?
-    private let program: String
-    /// What the process needs of the schedule: its own settings, and when clients take no requests.
-    private var schedule: FaultSchedule
-    private let clientConfiguration: ClientConfiguration
-    private let seed: UInt64
+    private let setup: LiveRun.Setup
+    /// The path of the run's file.
+    private let description: String
     private let view: [Int]
     private let reaper: Reaper
     private let onRecord: @Sendable (LiveRecord) -> Void
@@ -43,25 +41,16 @@ final class LiveClient: @unchecked Sendable {
     }
 
     init(
-        index: Int, program: String, proxy: LinkProxy, urls: [String], clock: ClockControl?, schedule: FaultSchedule,
+        index: Int, setup: LiveRun.Setup, proxy: LinkProxy, urls: [String], clock: ClockControl?, description: String,
         view: [Int],
         reaper: Reaper, onRecord: @escaping @Sendable (LiveRecord) -> Void
     ) {
         self.index = index
-        self.program = program
+        self.setup = setup
         self.proxy = proxy
         self.urls = urls
         self.clock = clock
-        self.schedule = FaultSchedule(seed: schedule.seed)
-        self.schedule.options = schedule.options.asSeen(by: index)
-        self.schedule.faults = schedule.faults.filter { $0.kind == .clientCrash && schedule.options.load != nil }
-        var configuration = ClientConfiguration(schedule.options, client: index)
-        let workers = schedule.options.workersPerClient
-        let step = schedule.script.first { $0.action == .acquire && $0.worker / workers == index }
-        configuration.maximumHold = step?.maximumHold ?? 0
-        configuration.maximumAttempts = step?.maximumAttempts ?? 0
-        clientConfiguration = configuration
-        seed = schedule.seed
+        self.description = description
         self.view = view
         self.reaper = reaper
         self.onRecord = onRecord
@@ -98,13 +87,17 @@ final class LiveClient: @unchecked Sendable {
             close(childInput)
             close(childOutput)
         }
+        let nodes = view.map { urls[$0] }
         let configuration = ClientProcess.configuration(
-            nodes: view.map { urls[$0] }, seed: seed &+ UInt64(index * 1_000 + epoch),
-            schedule: schedule, client: clientConfiguration)
+            client: index, epoch: epoch, nodes: nodes, description: description, hasAdapter: setup.adapter != nil)
+        let launchers = [
+            clock.map { ClockShim.launcher($0) },
+            setup.adapter.map { Adapter.launcher(for: $0, nodes: nodes, pipes: "\(description).\(index).\(epoch)") },
+        ]
         let child: ChildProcess
         do {
             child = try ChildProcess(
-                (clock.map { ClockShim.launcher($0) } ?? []) + [program, ClientProcess.verb, configuration],
+                launchers.flatMap { $0 ?? [] } + [setup.program, ClientProcess.verb, configuration],
                 input: childInput, output: childOutput, errors: 2)
         } catch {
             close(input)
@@ -114,7 +107,7 @@ final class LiveClient: @unchecked Sendable {
         reaper.started(child)
         self.input = input
         life.withLock { $0.process = child }
-        if pauses > 0 { child.signal(SIGSTOP) }
+        if pauses > 0 { try? child.signalGroup(SIGSTOP) }
         reader = Signal()
         runOnThread { [self, reader] in
             read(output, epoch: epoch)
@@ -124,18 +117,8 @@ final class LiveClient: @unchecked Sendable {
     }
 
     private func read(_ output: Int32, epoch: Int) {
-        var unread: [UInt8] = []
-        var buffer = [UInt8](repeating: 0, count: 65_536)
-        while true {
-            let count = unsafe recv(output, &buffer, buffer.count, 0)
-            if count < 0, errno == EINTR { continue }
-            guard count > 0 else { break }
-            unread += buffer[..<count]
-            while let end = unread.firstIndex(of: 0x0a) {
-                let line = String(decoding: unread[..<end], as: UTF8.self)
-                unread.removeFirst(end + 1)
-                if let report = ClientReport(line: line) { receive(report, epoch: epoch) }
-            }
+        forEachLine(of: output) { line in
+            if let report = ClientReport(line: line) { receive(report, epoch: epoch) }
         }
         state.withLock { $0.hasEnded = true }
     }
@@ -156,19 +139,18 @@ final class LiveClient: @unchecked Sendable {
 
     func pause() {
         pauses += 1
-        if pauses == 1 { process?.signal(SIGSTOP) }
+        if pauses == 1 { try? process?.signalGroup(SIGSTOP) }
     }
 
     func resume() {
         pauses -= 1
-        if pauses == 0 { process?.signal(SIGCONT) }
+        if pauses == 0 { try? process?.signalGroup(SIGCONT) }
     }
 
     /// Sends SIGKILL. Returns when the process is gone.
     func kill() {
         guard let process else { return }
         isExitExpected.withLock { $0 = true }
-        process.signal(SIGKILL)
         reap(process)
     }
 
@@ -178,15 +160,9 @@ final class LiveClient: @unchecked Sendable {
         tell(.shutdown)
     }
 
-    /// Ends the old process if it still runs.
-    func endShutdown() {
-        guard let process else { return }
-        isExitExpected.withLock { $0 = true }
-        if !reader.wait(seconds: 0) { process.signal(SIGKILL) }
-        reap(process)
-    }
-
+    /// Kills what is left of the process and of its adapter.
     private func reap(_ process: ChildProcess) {
+        try? process.signalGroup(SIGKILL)
         process.wait()
         let now = MachineClock.now()
         reaper.forget(process)
@@ -212,7 +188,6 @@ final class LiveClient: @unchecked Sendable {
             resume()
         }
         let isOrderly = reader.wait(seconds: seconds)
-        if !isOrderly { process.signal(SIGKILL) }
         reap(process)
         return isOrderly
     }

@@ -3,7 +3,7 @@ internal import RedlockSimulation
 
 /// The names of the resources of a live run, and their keys on the nodes.
 enum LiveKeys {
-    static func key(of resource: Int) -> String { "redlock-live:\(resource)" }
+    static func key(of resource: Int) -> String { "redlock:live:\(resource)" }
     static func counterKey(of resource: Int) -> String {
         String(decoding: Command.counterKey(of: [UInt8](key(of: resource).utf8)), as: UTF8.self)
     }

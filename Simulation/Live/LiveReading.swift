@@ -182,7 +182,7 @@ struct LiveReading {
         let caller = client * options.workersPerClient + report.worker
         let id = LeaseID(client: client, epoch: record.epoch, number: report.hold)
         switch report.kind {
-        case .ready, .ended: return
+        case .ready, .ended, .adapterFailed: return
         case .asked:
             return add(
                 .asked(caller: caller, HistoryRecord.Request(resource: report.resource, delay: report.other)),
@@ -244,7 +244,9 @@ struct LiveReading {
             at: report.at)
     }
 
-    private var showsAttempts: Bool { options.workersPerClient == 1 && options.stores.isEmpty }
+    private var showsAttempts: Bool {
+        options.lock == .library && options.workersPerClient == 1 && options.stores.isEmpty
+    }
 
     private func instant(_ time: Int64) -> Instant { Instant(nanoseconds: moment(time)) }
 

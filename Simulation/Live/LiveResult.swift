@@ -3,6 +3,8 @@ package import RedlockSimulation
 /// The result of a live run.
 package struct LiveResult: Sendable {
     package let verdict: LiveVerdict
+    /// With the clients that were the holders when their faults began.
+    package let schedule: FaultSchedule
     /// Notes about the machine, one line each.
     package let notes: [String]
     /// Processes whose use of memory or descriptors grew too much.
@@ -15,8 +17,12 @@ package struct LiveResult: Sendable {
     package var outcome: Outcome { verdict.outcome }
     package var trace: [TraceRecord] { verdict.trace }
 
-    init(_ verdict: LiveVerdict, notes: [String], leaks: [String], lateness: Int64, isInterrupted: Bool) {
+    init(
+        _ verdict: LiveVerdict, schedule: FaultSchedule, notes: [String], leaks: [String], lateness: Int64,
+        isInterrupted: Bool
+    ) {
         self.verdict = verdict
+        self.schedule = schedule
         self.notes = notes
         self.leaks = leaks
         self.lateness = lateness

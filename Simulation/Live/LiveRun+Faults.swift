@@ -59,6 +59,9 @@ extension LiveRun {
     }
 
     private func begin(_ index: Int) {
+        if schedule.faults[index].awaitsHolder, let holder = tally.latestHolder(at: MachineClock.now()) {
+            knownSchedule.withLock { $0.faults[index].clients = [holder] }
+        }
         let fault = schedule.faults[index]
         recordLateness(fault.at)
         tally.countFault()
@@ -253,7 +256,7 @@ extension LiveRun {
         case .clientPause, .clientSuspend: clients[client].resume()
         case .clientCrash where schedule.faults.inForce(.clientCrash, on: client, at: fault.end) != nil: break
         case .clientCrash, .clientShutdown:
-            clients[client].endShutdown()
+            clients[client].kill()
             try clients[client].start()
             beginWork(of: clients[client])
         default: break

@@ -91,6 +91,7 @@ extension LiveRun {
     }
 
     func startClients() throws {
+        let description = try writeDescription()
         var random = Randomness(seed: schedule.seed, purpose: .network, index: 10_000)
         let server = setup.usesTLS ? try LocalTLS(in: folder).server : nil
         let certificate = server.map { ProxyCertificate(certificate: $0.certificate, key: $0.key) }
@@ -103,13 +104,16 @@ extension LiveRun {
                     LiveRecord(.wallClock(client: index, skew: clock?.skew ?? 0), at: MachineClock.now()))
             }
             let client = LiveClient(
-                index: index, program: setup.program, proxy: proxy,
+                index: index, setup: setup, proxy: proxy,
                 urls: nodes.indices.map { nodes[$0].url(through: proxy.ports[$0], usesTLS: setup.usesTLS) },
                 clock: clock,
-                schedule: schedule,
+                description: description,
                 view: index < options.views.count ? options.views[index] : Array(0..<options.nodes),
                 reaper: reaper
-            ) { [history, tally] record in
+            ) { [history, tally, failure] record in
+                if case .report(let report) = record.content, report.kind == .adapterFailed {
+                    failure.withLock { $0 = $0 ?? LiveError("the adapter of \(client: index) \(report.text)") }
+                }
                 history.add(record)
                 tally.add(record)
             }
@@ -119,11 +123,23 @@ extension LiveRun {
         let deadline = MachineClock.now() + Self.readySeconds * 1_000_000_000
         while !clients.allSatisfy(\.isReady) {
             try checkProgress()
+            guard !isInterrupted else { throw LiveError("interrupted before the clients were ready") }
             guard MachineClock.now() < deadline else {
                 throw LiveError("the clients did not reach all nodes within \(Self.readySeconds) s")
             }
             MachineClock.sleep(until: deadline)
         }
+    }
+
+    /// Writes what the clients need of the schedule, and returns the path. Of the faults, only their own deaths change their requests.
+    private func writeDescription() throws -> String {
+        var needed = schedule
+        needed.faults.removeAll { $0.kind != .clientCrash }
+        let path = "\(folder)/run.sim"
+        guard let file = unsafe fopen(path, "we"), unsafe fputs(needed.text, file) >= 0, unsafe fclose(file) == 0 else {
+            throw LiveError("cannot write \(path): \(describeError(errno))")
+        }
+        return path
     }
 
     private func startProxy(

@@ -22,6 +22,8 @@ package final class LiveRun {
         package var schedule: FaultSchedule
         /// The program that becomes a client if its first argument is ``ClientProcess/verb``.
         package var program: String
+        /// The shell command that starts an ``Adapter``; nil for this library.
+        package var adapter: String?
         /// Used instead of servers of our own.
         package var cluster: ComposeCluster?
         /// Whether clients connect by TLS. Their proxies end it, so that commands can be checked.
@@ -48,7 +50,9 @@ package final class LiveRun {
     private static let patience: Int64 = 3
 
     let setup: Setup
-    let schedule: FaultSchedule
+    /// A fault that awaits the holder gets its client when it begins.
+    var schedule: FaultSchedule { knownSchedule.withLock { $0 } }
+    let knownSchedule: Locked<FaultSchedule>
     let options: SimulationOptions
     let history: LiveHistory
     let tally: LiveTally
@@ -71,7 +75,7 @@ package final class LiveRun {
 
     package init(_ setup: Setup) throws {
         self.setup = setup
-        schedule = setup.schedule
+        knownSchedule = Locked(setup.schedule)
         options = setup.schedule.options
         history = LiveHistory(nodes: options.nodes)
         tally = LiveTally(resources: options.resources)
@@ -110,7 +114,8 @@ package final class LiveRun {
         // A user's workload is measured until now, without the requests that the end of the clients cancels.
         let endOfLoad = options.load.map { min(start + $0.end, MachineClock.now()) }
         try stopClients()
-        if endOfLoad == nil { drainKeys() }
+        if let error = failure.withLock({ $0 }) { throw error }
+        if endOfLoad == nil, options.lock == .library { drainKeys() }
         for watch in watches { watch.stop() }
         watches = []
         let (records, probes) = history.snapshot
@@ -118,7 +123,7 @@ package final class LiveRun {
             schedule, start: start, end: endOfLoad ?? MachineClock.now(), wall: start + wallOffset, records: records,
             probes: probes)
         return LiveResult(
-            reading.check(), notes: notes, leaks: usage.leaks, lateness: lateness.withLock { $0 },
+            reading.check(), schedule: schedule, notes: notes, leaks: usage.leaks, lateness: lateness.withLock { $0 },
             isInterrupted: isInterrupted)
     }
 
@@ -127,9 +132,9 @@ package final class LiveRun {
     private func play() throws {
         start = MachineClock.now() + 50_000_000
         if options.persistence == .aofEverySecond {
-            // The server syncs its log at full seconds of its wall clock. The simulated server syncs at full seconds
-            // from zero on.
-            let wall = start + wallOffset
+            // The server syncs its log at full seconds of its wall clock. All servers share that clock, so they
+            // get the phase of the first simulated node.
+            let wall = start + wallOffset + schedule.syncPhase(ofNode: 0)
             start += 1_000_000_000 - wall % 1_000_000_000
         }
         clients.forEach(beginWork)
@@ -211,7 +216,7 @@ package final class LiveRun {
             throw LiveError("the server of \(node: node.index) exited unexpectedly" + LiveNode.lastLogLine(in: folder))
         }
         for client in clients where client.hasDiedByItself {
-            throw LiveError("the process of \(client: client.index) exited unexpectedly")
+            throw failure.withLock { $0 } ?? LiveError("the process of \(client: client.index) exited unexpectedly")
         }
         guard start > 0 else { return }
         checkWallClock()

@@ -12,6 +12,8 @@ final class LiveTally: Sendable {
         var waiting: [String: Int] = [:]
         /// Leases that are not released, and the ends of their validity.
         var open: [String: Int64] = [:]
+        /// The leases that are neither lost nor released, in the order of their grants.
+        var holders: [(hold: String, client: Int)] = []
         var healedGrants: [Int]
         var isHealed = false
     }
@@ -32,12 +34,14 @@ final class LiveTally: Sendable {
                 return
             }
             let hold = "\(process)#\(report.hold)"
+            if [.lost, .releasing].contains(report.kind) { state.holders.removeAll { $0.hold == hold } }
             switch report.kind {
             case .asked:
                 state.asked += 1
                 state.waiting[process, default: 0] += 1
             case .granted:
                 state.grants += 1
+                state.holders.append((hold, record.client))
                 state.waiting[process, default: 1] -= 1
                 state.open[hold] = report.value
                 if state.isHealed, state.healedGrants.indices.contains(report.resource) {
@@ -50,6 +54,11 @@ final class LiveTally: Sendable {
             default: break
             }
         }
+    }
+
+    /// The client with the newest valid lease.
+    func latestHolder(at now: Int64) -> Int? {
+        state.withLock { state in state.holders.last { state.open[$0.hold, default: 0] > now }?.client }
     }
 
     func countFault() { state.withLock { $0.faults += 1 } }

@@ -3,14 +3,18 @@ package import RedlockSimulation
 extension Scenario {
     /// Why a real server cannot run the scenario; nil if it can.
     package var obstacle: String? {
-        simulatedOnly ?? schedule.obstacle
+        description.settings["simulated-only"] ?? schedule.obstacle
     }
 
     /// The schedule for a real machine.
-    package func live(stretch: Int64) -> FaultSchedule {
-        schedule.stretched(by: schedule.mayBeStretched ? stretch : 1)
-    }
+    package func live(stretch: Int64) -> FaultSchedule { schedule.forRealMachine(stretch: stretch) }
 
+    /// The largest allowed lateness, in nanoseconds. After that, a step of the scenario would meet another situation
+    /// than intended.
+    package static let maximumLateness: Int64 = 50_000_000
+}
+
+extension RunDescription {
     /// Marks that can be seen from outside real processes.
     private static let visible: Set<Mark> = [
         .cancelled, .extended, .extensionFailed, .lossTold, .lossByExpiry, .unavailable, .errorReply,
@@ -20,13 +24,8 @@ extension Scenario {
 
     /// Compares a live result with the expectation. Differences have the same wording as for a simulated run; empty if
     /// there are none.
-    package func check(_ result: LiveResult) -> [String] {
-        var visible = self
-        visible.marks = marks.filter { Self.visible.contains($0) }
-        return visible.check(result.outcome)
+    package func differences(in result: LiveResult) -> [String] {
+        expectations.filter { $0.mark.map(Self.visible.contains) ?? true }.differences(in: result.outcome)
     }
 
-    /// The largest allowed lateness, in nanoseconds. After that, a step of the scenario would meet another situation
-    /// than intended.
-    package static let maximumLateness: Int64 = 50_000_000
 }

@@ -5,7 +5,7 @@ internal import RedlockPlatform
 ///
 /// A small shell waits at the other end of a socket. This process reports each server process that starts or ends to
 /// it. The socket closes when the shell is dismissed or this process ends. Then the shell kills the remaining
-/// processes by process id, and removes the folder.
+/// processes and their groups by process id, and removes the folder.
 package final class Reaper: Sendable {
     private static let script = """
         living=' '
@@ -15,7 +15,7 @@ package final class Reaper: Sendable {
             end) case $living in *" $id "*) living="${living%%" $id "*} ${living#*" $id "}" ;; esac ;;
           esac
         done
-        for id in $living; do kill -9 "$id"; done
+        for id in $living; do kill -9 "$id" "-$id"; done
         rm -rf "$1"
         """
 

@@ -35,6 +35,8 @@ package struct Option: Sendable {
     var group = ""
     /// Another long name, as flock(1) has it.
     var alias: String?
+    /// Whether the help leaves it out.
+    var isHidden = false
     /// The environment variable that gives the value if the option is missing.
     var variable: String?
 
@@ -63,6 +65,13 @@ package struct Option: Sendable {
     }
 
     package static let help = Option("help", short: "h", help: "print this text")
+
+    /// The same option, for maintainers only.
+    package func hidden() -> Option {
+        var option = self
+        option.isHidden = true
+        return option
+    }
 
     package func also(_ alias: String) -> Option {
         var option = self

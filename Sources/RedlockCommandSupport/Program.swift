@@ -42,7 +42,7 @@ package struct Program: Sendable {
             let subcommand = try subcommand(alias)
             found = subcommand
             var arguments = try Arguments(
-                words.dropFirst(), options: subcommand.options + subcommand.missing, order: subcommand.order)
+                words.dropFirst(), options: subcommand.options + subcommand.unlisted, order: subcommand.order)
             guard !arguments.has("help") else {
                 Console.say(subcommand.help(of: name))
                 return 0

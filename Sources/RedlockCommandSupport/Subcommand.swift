@@ -7,8 +7,8 @@ package struct Subcommand: Sendable {
     /// subcommand's help.
     package let summary: String
     package let options: [Option]
-    /// Options that the subcommand does not have, with what to write instead.
-    let missing: [Option]
+    /// Hidden options, and those that the subcommand does not have, with what to write instead.
+    let unlisted: [Option]
     package let order: Arguments.Order
     /// Possible words for an operand, for completion.
     package let choices: [String]
@@ -25,8 +25,8 @@ package struct Subcommand: Sendable {
         self.name = name
         self.operands = operands
         self.summary = summary
-        self.options = options.filter { $0.replacement == nil } + [.help]
-        missing = options.filter { $0.replacement != nil }
+        self.options = options.filter { $0.replacement == nil && !$0.isHidden } + [.help]
+        unlisted = options.filter { $0.replacement != nil || $0.isHidden }
         self.order = order
         self.choices = choices
         self.notes = notes

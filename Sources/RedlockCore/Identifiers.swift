@@ -3,6 +3,11 @@ package struct LockID: Hashable, Sendable {
     /// Counts the requests of its index.
     package let generation: UInt32
     package let index: Int32
+
+    package init(generation: UInt32, index: Int32) {
+        self.generation = generation
+        self.index = index
+    }
 }
 
 /// Names one call of extend.

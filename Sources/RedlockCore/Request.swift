@@ -230,3 +230,7 @@ package struct RiskReport: Hashable, Sendable {
     /// The gain of the client's wall clock on its boot clock, if the lease is being checked because of it.
     package var clockGain: Nanoseconds?
 }
+
+extension Loss {
+    package init(_ reason: Reason, validUntil: Instant) { self.init(reason: reason, validUntil: validUntil, votes: []) }
+}

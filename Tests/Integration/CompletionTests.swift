@@ -39,13 +39,13 @@ struct CompletionTests {
         #expect(try await bash(["redlock-sim", "run", "--profile", "t"]) == ["tolerated"])
         // bash splits --profile=t into these words.
         #expect(try await bash(["redlock-sim", "run", "--profile", "=", "t"]) == ["tolerated"])
-        #expect(try await bash(["redlock-sim", "scenario", "happy"]) == ["happy-path"])
+        #expect(try await bash(["redlock-sim", "mutants", "late-rec"]) == ["late-reclaim"])
     }
 
     @Test("bash completes files where files are expected, and a command after --")
     func bashFiles() async throws {
         #expect(try await bash(["redlock-sim", "run", "--json", "/etc/passw"]).contains("/etc/passwd"))
-        #expect(try await bash(["redlock-sim", "replay", "/etc/passw"]).contains("/etc/passwd"))
+        #expect(try await bash(["redlock-sim", "run", "/etc/passw"]).contains("/etc/passwd"))
         #expect(try await bash(["redlock-sim", "sweep", "--save", "/us"]) == ["/usr"])
         #expect(try await bash(["redlock", "run", "r", "--", "printen"]).contains("printenv"))
         #expect(try await bash(["redlock", "run", "r", "--", "cat", "/etc/passw"]).contains("/etc/passwd"))
@@ -124,7 +124,7 @@ struct CompletionTests {
         .enabled(if: hasFish, "fish is not installed"))
     func fishFiles() async throws {
         #expect(try await fish("redlock-sim run --json /etc/passw").contains("/etc/passwd"))
-        #expect(try await fish("redlock-sim replay /etc/passw").contains("/etc/passwd"))
+        #expect(try await fish("redlock-sim run /etc/passw").contains("/etc/passwd"))
         #expect(try await fish("redlock-sim sweep --save /us").contains { $0.hasPrefix("/usr/") })
         #expect(try await fish("redlock run --node /etc/passw") == [])
         #expect(try await fish("redlock run r -- printen").contains { $0.hasPrefix("printenv") })

@@ -16,7 +16,8 @@ struct CommandTests {
     @Test(
         "returns the outcome as its exit code",
         arguments: [
-            ("help", 0), ("scenario run happy-path", 0), ("sweep --seeds 10", 0),
+            ("help", 0), ("run failover", 0), ("run failover kleppmann-pause", 0), ("run failover --expect held", 1),
+            ("run failover kleppmann-pause --expect overlap", 1), ("sweep --seeds 10", 0),
             ("determinism --seeds 3", 0), ("explore plain-2 --depth 1", 0), ("mutants --list", 0),
             // 1: a rule is broken, and that endangers the lock.
             ("run --seed 0 --profile tolerated --mutant canary", 1), ("mutants --budget 1 elapsed-from-wall-clock", 1),
@@ -25,9 +26,8 @@ struct CommandTests {
             ("explore plain-3 --time-limit 1ms", 2), ("coverage --seeds 0", 2),
             // 64: invalid arguments.
             ("", 64), ("dance", 64), ("run --seed -1", 64), ("run --profile calm", 64), ("run --mutant none", 64),
-            ("run --nodes 0", 64), ("sweep --seeds 0", 64), ("replay", 64),
-            ("replay /nowhere/at-all.json", 64),
-            ("shrink SCENARIO", 64), ("scenario run nonsense", 64),
+            ("run --nodes 0", 64), ("sweep --seeds 0", 64), ("run /nowhere/at-all.sim", 64),
+            ("shrink SCENARIO", 64), ("run failover nonsense", 64),
             ("explore nonsense", 64), ("explore --depth 0", 64),
         ] as [(String, Int32)])
     func exitCodes(line: String, expected: Int32) throws {
@@ -35,14 +35,14 @@ struct CommandTests {
     }
 
     @Test("returns 2 if an assumption was broken first")
-    func outsideGuarantee() throws { try check("replay SCENARIO", 2) }
+    func outsideGuarantee() throws { try check("run SCENARIO", 2) }
 
     private func check(_ line: String, _ expected: Int32) throws {
         let folder = try TemporaryFolder()
-        let scenario = folder.path + "/scenario.json"
+        let scenario = folder.path + "/scenario.sim"
         if line.contains("SCENARIO") {
             #expect(
-                try Self.run(["scenario", "run", "clock-jump-forward-three-of-five", "--save", scenario]) == .exited(0))
+                try Self.run(["run", "kleppmann-clock-jump", "--save", scenario]) == .exited(0))
         }
         let words = line.split(separator: " ").map { $0 == "SCENARIO" ? scenario : String($0) }
         #expect(try Self.run(words) == .exited(expected), "redlock-sim \(line)")
@@ -51,21 +51,19 @@ struct CommandTests {
     @Test(
         "writes nothing if the input is invalid",
         arguments: [
-            "", "{", "[]", #"{"schema": "redlock-sim/schedule", "version": 99}"#, "\u{0}\u{1}\u{2}",
-            #"{"schema": "redlock-sim/schedule", "version": 1, "seed": 1, "options": {"nodes": 1000000, "clients": 2}, "#
-                + #""heal_us": 1, "end_us": 2, "faults": []}"#,
+            "{", "at", "nodes 1000000", "\u{0}\u{1}\u{2}",
         ])
     func nothingWritten(content: String) throws {
         let folder = try TemporaryFolder()
-        let input = folder.path + "/in.json"
-        try folder.write(content, to: "in.json")
+        let input = folder.path + "/in.sim"
+        try folder.write(content, to: "in.sim")
         let output = folder.path + "/out"
         for words in [
-            ["replay", input, "--json", output, "--trace", output, "--html", output, "--save", output],
+            ["run", input, "--json", output, "--trace", output, "--html", output, "--save", output],
             ["shrink", input, "-o", output],
         ] {
             #expect(try Self.run(words) == .exited(64), "\(words[0])")
-            #expect(folder.names == ["in.json"], "\(words[0])")
+            #expect(folder.names == ["in.sim"], "\(words[0])")
         }
     }
 

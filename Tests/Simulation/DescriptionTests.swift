@@ -18,16 +18,17 @@ struct DescriptionTests {
                 "--nodes 1 --at '10s failover node 1 for 30s'", "1 job lost the lock; no lock was granted for 4",
                 "Within the", 0
             ),
+            ("--nodes 1 --fencing off --at '10s restart node 1'", "the job survived", "Within the", 0),
             ("--nodes 1 --at '10s kill client 1'", "1 job lost the lock", "Within the", 0),
             ("--nodes 1 --at '10s pause client 1 for 40s'", "1 stale write", "The holder was paused", 2),
-            ("--nodes 1 --at '10s pause client 1 for 40s' --fencing", "fencing refused 1", "Within the", 0),
-            ("--nodes 1 --lock textbook --at '1s kill node 1 for 1s'", "Two clients held", "Outside the", 2),
-            ("--nodes 1 --lock textbook --at '1s restart node 1'", "No second holder", "Within the", 0),
-            ("--nodes 1 --lock textbook --at '1s failover node 1 for 1s'", "No second holder", "Within the", 0),
-            ("--nodes 1 --lock textbook --at '1s failover node 1 for 1s lag 2s'", "Two clients held", "Outside the", 2),
+            ("--nodes 1 --at '10s pause client 1 for 40s' --fencing on", "fencing refused 1", "Within the", 0),
+            ("--nodes 1 --lock textbook --at '1s kill node 1 for 1s'", "Two clients held", "Not safe", 2),
+            ("--nodes 1 --lock textbook --at '1s restart node 1'", "No second holder", "Safe in", 0),
+            ("--nodes 1 --lock textbook --at '1s failover node 1 for 1s'", "No second holder", "Safe in", 0),
+            ("--nodes 1 --lock textbook --at '1s failover node 1 for 1s lag 2s'", "Two clients held", "Not safe", 2),
             (
                 "--nodes 1 --lock textbook --persistence aof-always --at '1s restart node 1 without data'",
-                "Two clients held", "Outside the", 2
+                "Two clients held", "Not safe", 2
             ),
             ("--nodes 1 --workload leader --ttl 2m --at '1s kill client 1'", "granted for 119 s.", "Within the", 0),
             ("--nodes 1 --at '1s kill client 1' --duration 9s", "for 8 s, until the run ended", "Within the", 0),
@@ -46,7 +47,7 @@ struct DescriptionTests {
             ),
             (
                 "--nodes 1 --lock textbook --renew off --at '0s drift node 1 by 50%' --at '1s drift node 1 by 50% for 1s'",
-                "Two clients held", "Clock rates differed", 2
+                "Two clients held", "Not safe", 2
             ),
             // No lock can work on this network, which is not a bug.
             ("--nodes 1 --latency 3s --duration 3m", "No lock was granted", "Within the", 0),
@@ -61,12 +62,12 @@ struct DescriptionTests {
     @Test(
         "what cannot be applied is refused, with what would work",
         arguments: [
-            ("run --lock textbook --quarantine auto", "use --lock default"),
+            ("run --lock textbook --quarantine auto", "use --lock swift-redlock"),
             ("run --locks 10001 --rate 1", "to 10000"),
             ("experiment --at '1s kill node 1' --vary for=1s --vary kill.for=2s", "for different things"),
             ("run --profile chaos --latency 150ms --node-timeout 10ms", "needs its own value"),
             ("run --ttl 10", "with a unit"), ("run --ttl 1s --ttl 2s", "twice"),
-            ("run --lock fast", "default or textbook"),
+            ("run --lock fast", "swift-redlock or textbook"),
             ("run --at '1s kill node 0'", "from 1 to 5"),
             ("run --nodes 3 --every '20h kill node 4' --duration 1s", "from 1 to 3"),
             ("run --at '1s skew node 1 by 1s for 5s'", "only `by` or `node`"),
@@ -84,7 +85,7 @@ struct DescriptionTests {
             ("sweep --profile rollout --nodes 3 --seeds 20", "--nodes"),
             ("live --at '1s switchover node 1'", "for real"),
             ("live --at '1s failover node 1' --at '30s failover node 1'", "only once"),
-            ("live --scenario failover --nodes 3", "cannot be combined"),
+            ("live --lock textbook", "pottery"), ("live --client true --fencing on", "the adapter configures"),
             ("experiment --vary luck=1,2", "cannot vary 'luck'"),
             ("experiment --vary nodes=3,1 --at '1s kill node 2'", "from 1 to 1"),
             ("experiment --vary nodes=1,3 --nodes 5", "--vary sets it"),
@@ -101,11 +102,11 @@ struct DescriptionTests {
 
     @Test(
         "each example of the help changes a run, and its printed command repeats it",
-        arguments: FaultSyntax.all.map(\.example))
+        arguments: FaultSyntax.everyday.map(\.example))
     func example(fault: String) async throws {
         let simulator = try Simulator()
         // A small drift costs nothing unless the TTL is short.
-        let run = "run --fencing --duration 8s" + (fault.hasPrefix("drift") ? " --ttl 1s" : "")
+        let run = "run --fencing on --duration 8s" + (fault.hasPrefix("drift") ? " --ttl 1s" : "")
         let result = try await simulator.result("\(run) --at '1s..2s \(fault)'")
         let without = try await simulator.result(run)
         // The beginning and the end of the fault are events too.
@@ -122,8 +123,9 @@ struct DescriptionTests {
         let rest = "--ttl 5s --rate 5/s --duration 9s --every '3s pause client any for 1s'"
         let result = try await simulator.result("run mine \(rest) --save saved --html page")
         #expect(
-            try await simulator.result("run --nodes 3 --fencing --every '2s kill node any for 1s' \(rest)") == result)
-        #expect(try await simulator.result("replay saved")["hash"] == result["hash"])
+            try await simulator.result("run --nodes 3 --fencing on --every '2s kill node any for 1s' \(rest)") == result
+        )
+        #expect(try await simulator.result("run saved")["hash"] == result["hash"])
     }
 
     @Test("a profile draws its faults for the nodes that are asked for", arguments: [3, 7])
@@ -138,17 +140,46 @@ struct DescriptionTests {
     @Test("a sweep counts two holders in its headline, and prints a command that shows them")
     func sweep() async throws {
         let simulator = try Simulator()
-        let text = try await simulator("sweep --seeds 8 --profile restarts --nodes 1 --lock textbook").text
+        let text = try await simulator("sweep --seeds 8 --profile restarts --nodes 1 --quarantine off").text
         #expect(text.prefixMatch(of: /[1-8] of 8 runs had two holders/) != nil, "\(text)")
         #expect(try await simulator(Simulator.printedRun(in: text)).text.contains("Two clients held"))
     }
 
-    @Test("a saved schedule is refused if a fault has a key that it does not use")
-    func unusedKey() throws {
-        let fault = try JSON(
-            parsing: #"{"at_us": 1, "kind": "node-failover", "nodes": [0], "for_us": 5, "amount_us": 1}"#)
-        let error = #expect(throws: ScheduleError.self) { try Fault(json: fault, SimulationOptions()) }
-        #expect(error?.description.hasSuffix("\"for_us\"; there are: at_us, kind, nodes, amount_us") == true)
+    @Test("a fault hits whoever holds the lock then, or nobody")
+    func holder() throws {
+        let text =
+            "at 1s client 2 acquires\nat 3s client 2 releases\nat 5s client 3 acquires\n"
+            + [2, 4, 6].map { "at \($0)s pause holder for 1ms\n" }.joined()
+        #expect(try RunDescription(text: text).schedule().faults.map(\.clients) == [[1], [2]])
+    }
+
+    @Test("a well-known scenario can be varied by name, and the next experiment in its folder leaves none of its files")
+    func wellKnown() async throws {
+        let simulator = try Simulator()
+        #expect(
+            try await simulator.experiment("kleppmann-pause --vary fencing=off,on --seeds 2")["runs_with_stale_write"]
+                == ["2", "0"])
+        #expect(simulator.folder.text(of: "out/timeline-1.html") != nil)
+        try simulator.folder.write("mine", to: "out/notes.svg")
+        _ = try await simulator.experiment("--duration 1s --seeds 1")
+        #expect(
+            simulator.folder.text(of: "out/timeline-1.html") == nil && simulator.folder.text(of: "out/notes.svg") != nil
+        )
+    }
+
+    @Test("the printed command repeats a run with maintainers' settings")
+    func pipedCommand() throws {
+        let command = try Scenario(named: "kleppmann-pause").description.command().replacing(
+            "redlock-sim", with: "'\(Workplace.program)'")
+        #expect(try ChildProcess.run(["sh", "-c", command]).text.contains("accepted 1 stale write"))
+    }
+
+    @Test("a power-off at a whole second loses writes with aof-everysec")
+    func phase() async throws {
+        let columns = try await Simulator().experiment(
+            "--nodes 1 --lock textbook --persistence aof-everysec --rate 20/s --locks 10 --work 2s --duration 6s "
+                + "--at '3s power-off node 1 for 100ms' --seeds 10")
+        #expect(columns["runs_with_overlap"] != ["0"])
     }
 
     @Test("a client that was killed in the middle of a write works again")

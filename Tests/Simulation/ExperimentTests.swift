@@ -8,7 +8,7 @@ struct ExperimentTests {
     func folder() async throws {
         let simulator = try Simulator()
         let columns = try await simulator.experiment(
-            "--nodes 1 --vary ttl=20s,30s --vary lock=textbook,default --every '4s kill node any for 100ms' --duration 20s --seeds 3 --seed 2"
+            "--nodes 1 --vary ttl=20s,30s --vary lock=textbook,swift-redlock --every '4s kill node any for 100ms' --duration 20s --seeds 3 --seed 2"
         )
         #expect(columns["ttl"] == ["20s", "20s", "30s", "30s"] && columns["runs"] == ["3", "3", "3", "3"])
         #expect(columns["runs_with_overlap"] == ["3", "0", "3", "0"])
@@ -24,7 +24,8 @@ struct ExperimentTests {
 
         let chart = try #require(simulator.folder.text(of: "out/runs_with_overlap.svg"))
         let labels = chart.matches(of: />([^<]*)<\/text>/).map(\.1)
-        #expect(labels.suffix(6) == ["20s", "30s", "(default)", "ttl", "lock = textbook", "lock = default"])
+        #expect(
+            labels.suffix(6) == ["20s", "30s", "(default)", "ttl", "lock = textbook", "lock = swift-redlock (default)"])
 
         let command = try Simulator.printedRun(in: #require(simulator.folder.text(of: "out/timeline-3.html")))
         #expect(command.ranges(of: "--at").count == 1)

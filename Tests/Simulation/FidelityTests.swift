@@ -71,39 +71,6 @@ struct FidelityTests {
         #expect(schedules.count { $0.options.otherExtensions > 0 } > 10)
     }
 
-    @Test("a schedule without the newer members keeps its meaning")
-    func defaults() throws {
-        let text = """
-            {"schema": "redlock-sim/schedule", "version": 1, "seed": 1, "options": {"nodes": 3, "clients": 2},
-             "heal_us": 1000, "end_us": 2000, "faults": []}
-            """
-        let options = try FaultSchedule(json: JSON(parsing: text)).options
-        #expect(
-            options
-                == {
-                    var plain = SimulationOptions(); plain.nodes = 3; plain.clients = 2; return plain
-                }())
-        #expect(options.maximumHolds + options.maximumAttempts + options.otherExtensions + options.bodies == 0)
-        #expect(options.clientSettings.isEmpty && options.logTime == 0)
-    }
-}
-
-@Suite("A simulated node that is short of memory")
-struct MemoryTests {
-    private static func node() -> SimulatedNode {
-        var node = SimulatedNode(clock: Clock(reading: 0), resources: 2)
-        var generator: any RandomNumberGenerator = Randomness(seed: 1, purpose: .engine)
-        for (resource, milliseconds) in [(0, 9_000), (1, 3_000)] as [(Int, Int64)] {
-            var command = Command(
-                .verb(.acquire(milliseconds: milliseconds, .fenced(proposedToken: 5))),
-                key: SimulatedNode.key(of: resource),
-                ownerID: OwnerID(using: &generator))
-            command.scriptMode = .source
-            _ = node.execute(command, attempt: 0, connection: 0, at: 0)
-        }
-        return node
-    }
-
     @Test("volatile eviction policies do not evict fencing counters", arguments: Fault.EvictionPolicy.allCases)
     func policies(policy: Fault.EvictionPolicy) {
         var node = Self.node()

@@ -55,17 +55,17 @@ struct OracleTests {
         }
     }
 
-    @Test("each scenario has its expected outcome", arguments: Scenario.all.map(\.name))
+    @Test("each scenario has its expected outcome", arguments: Scenario.names)
     func scenario(name: String) throws {
-        let scenario = try #require(Scenario.named(name))
+        let scenario = try Scenario(named: name)
         var simulation = Simulation(scenario.schedule)
         #expect(scenario.check(simulation.run()) == [])
     }
 
     @Test("a scenario with an unexpected outcome is reported")
     func scenarioMismatch() throws {
-        let good = try #require(Scenario.named("happy-path"))
-        let bad = try #require(Scenario.named("restart-without-persistence"))
+        let good = try Scenario(named: "happy-path")
+        let bad = try Scenario(named: "restart-without-persistence")
         var simulation = Simulation(bad.schedule)
         #expect(!good.check(simulation.run()).isEmpty)
     }
@@ -128,9 +128,9 @@ struct MetamorphicTests {
         return (outcome.verdict, Set(outcome.violations.map(\.oracle)))
     }
 
-    @Test("the order of the nodes changes no scenario's verdict", arguments: Scenario.all.map(\.name))
+    @Test("the order of the nodes changes no scenario's verdict", arguments: Scenario.names)
     func nodeOrder(name: String) throws {
-        let scenario = try #require(Scenario.named(name))
+        let scenario = try Scenario(named: name)
         // Sites and views name nodes by their index.
         guard !scenario.schedule.options.twoSites, scenario.schedule.options.views.isEmpty,
             scenario.schedule.options.rollout == nil
@@ -144,9 +144,9 @@ struct MetamorphicTests {
         #expect(verdict(mirrored).0 == verdict(scenario.schedule).0)
     }
 
-    @Test("an idle client changes no scenario's verdict", arguments: Scenario.all.map(\.name))
+    @Test("an idle client changes no scenario's verdict", arguments: Scenario.names)
     func idleClient(name: String) throws {
-        let scenario = try #require(Scenario.named(name))
+        let scenario = try Scenario(named: name)
         guard scenario.schedule.options.scripted, scenario.schedule.options.views.isEmpty,
             scenario.schedule.options.rollout == nil
         else { return }
@@ -159,7 +159,7 @@ struct MetamorphicTests {
         "a run at half speed has the same verdict",
         arguments: ["happy-path", "crash-amnesia", "crash-aof", "drift-within"])
     func timeScale(name: String) throws {
-        let scenario = try #require(Scenario.named(name))
+        let scenario = try Scenario(named: name)
         var slow = scenario.schedule
         slow.options.ttl *= 2
         slow.options.nodeTimeout *= 2

@@ -7,126 +7,46 @@ import Testing
 
 @Suite("Schedules")
 struct ScheduleTests {
-    @Test("are unchanged by a round trip through JSON, and run the same", arguments: Profile.allCases)
+    @Test("are unchanged by a round trip through a file", arguments: Profile.allCases)
     func roundTrip(profile: Profile) throws {
         for seed in seeds(0..<25, quick: 5) {
-            let schedule = FaultSchedule(random: seed, profile: profile)
-            let text = schedule.json.pretty
-            let back = try FaultSchedule(json: JSON(parsing: text))
-            #expect(back == schedule, "seed \(seed)")
-            #expect(back.json.pretty == text)
+            var schedule = FaultSchedule(random: seed, profile: profile)
+            // Both mean that all nodes are Redis.
+            if schedule.options.stores == [.redis] { schedule.options.stores = [] }
+            #expect(try RunDescription(text: schedule.text).schedule() == schedule, "seed \(seed)")
         }
     }
 
-    @Test("of scenarios are unchanged by a round trip through JSON")
+    @Test("of scenarios are unchanged by a round trip through a file")
     func scenariosRoundTrip() throws {
-        for scenario in Scenario.all {
-            #expect(try FaultSchedule(json: JSON(parsing: scenario.schedule.json.text)) == scenario.schedule)
+        for name in Scenario.names {
+            let schedule = try Scenario(named: name).schedule
+            #expect(try RunDescription(text: schedule.text).schedule() == schedule, "\(name)")
         }
     }
 
-    private static let good = """
-        {"schema": "redlock-sim/schedule", "version": 1, "seed": 1, "options": {"nodes": 3, "clients": 2},
-         "heal_us": 1000, "end_us": 2000, "faults": [FAULT]}
-        """
-
-    private static func text(_ fault: String = "") -> String {
-        var parts = good.split(separator: "FAULT", maxSplits: 1).map { String($0) }
-        parts.insert(fault, at: 1)
-        return parts.joined()
-    }
-
-    @Test("a minimal schedule is enough")
-    func minimal() throws {
-        let schedule = try FaultSchedule(json: JSON(parsing: Self.text()))
-        #expect(schedule.options.nodes == 3)
+    @Test("every kind of fault has a verb, and each example of the help can be saved")
+    func verbs() throws {
+        #expect(Set(FaultSyntax.all.flatMap(\.kinds.values) + [.nodeWipe]) == Set(Fault.Kind.allCases))
+        let schedule = try RunDescription(FaultSyntax.all.map { ("at", "1s " + $0.example) }).schedule()
+        #expect(try RunDescription(text: schedule.text).schedule() == schedule)
     }
 
     @Test(
-        "an invalid schedule is refused with an error that says what is wrong",
+        "an invalid file is refused with an error that quotes it",
         arguments: [
-            (
-                text(#"{"at_us": 1, "kind": "node-explode", "nodes": [0]}"#),
-                "unknown fault \"node-explode\"; there are: node-kill, node-power-loss, "
-            ),
-            (text(#"{"at_us": 1, "kind": "node-kill", "nodes": [3], "for_us": 5}"#), "there is no node 3"),
-            (text(#"{"at_us": 1, "kind": "client-pause", "clients": [2], "for_us": 5}"#), "there is no client 2"),
-            (text(#"{"at_us": -1, "kind": "node-kill", "nodes": [0], "for_us": 5}"#), "at_us"),
-            (text(#"{"at_us": 1, "kind": "node-kill", "nodes": [0], "for_us": -5}"#), "for_us"),
-            (text(#"{"at_us": 1, "kind": "node-kill", "nodes": [0], "for_us": 999999999999999}"#), "for_us"),
-            (text(#"{"at_us": 1, "kind": "node-kill", "nodes": [], "for_us": 5}"#), "empty"),
-            (text(#"{"at_us": 1, "kind": "node-kill", "nodes": [0, 0], "for_us": 5}"#), "twice"),
-            (
-                text(#"{"at_us": 1, "kind": "node-kill", "nodes": [0], "for_us": 5, "colour": 1}"#),
-                "unknown key of a fault \"colour\"; there are: at_us, kind, "
-            ),
-            (
-                text(
-                    #"{"at_us": 1, "kind": "link-loss", "nodes": [0], "clients": [0], "for_us": 5, "per_mille": 2000}"#),
-                "per_mille"
-            ),
-            (
-                text(
-                    #"{"at_us": 1, "kind": "node-memory", "nodes": [0], "for_us": 5, "per_mille": 1, "text": "lru"}"#),
-                "unknown eviction policy \"lru\"; there are: "
-            ),
-            (
-                text(
-                    #"{"at_us": 1, "kind": "node-memory", "nodes": [0], "for_us": 5, "per_mille": 1001, "text": "noeviction"}"#
-                ),
-                "per_mille"
-            ),
-            (
-                text(
-                    #"{"at_us": 1, "kind": "node-handshake", "nodes": [0], "for_us": 5, "text": "rude"}"#
-                ),
-                "unknown defect of a handshake \"rude\"; there are: "
-            ),
-            (text(#"{"at_us": 1, "kind": "node-restore", "nodes": [0], "amount_us": -1}"#), "amount_us"),
-            (text(#"{"at_us": 1, "kind": "client-stop", "clients": [0], "for_us": 5}"#), "amount_us"),
-            (
-                text().replacing("\"clients\": 2", with: "\"clients\": 2, \"bodies_per_mille\": 1001"),
-                "bodies_per_mille"
-            ),
-            (
-                text().replacing(
-                    "\"clients\": 2", with: "\"clients\": 2, \"client_settings\": [{\"ttl_us\": 999999999}]"),
-                "\"ttl_us\" of a client is 999999999"
-            ),
-            (
-                text().replacing(
-                    "\"clients\": 2", with: "\"clients\": 2, \"client_settings\": [{\"quarantine_us\": 1000}]"),
-                "quarantine_us"
-            ),
-            (
-                text().replacing("\"clients\": 2", with: "\"clients\": 2, \"client_settings\": [{\"colour\": 1}]"),
-                "colour"
-            ),
-            (
-                text().replacing("\"clients\": 2", with: "\"clients\": 2, \"client_settings\": [{}, {}, {}]"),
-                "at most 2"
-            ),
-            (text().replacing("\"version\": 1", with: "\"version\": 2"), "version is 2"),
-            (text().replacing("redlock-sim/schedule", with: "other"), "schema"),
-            (text().replacing("\"nodes\": 3", with: "\"nodes\": 3000000"), "nodes"),
-            (text().replacing("\"clients\": 2", with: "\"clients\": 0"), "clients"),
-            (text().replacing("\"seed\": 1", with: "\"seed\": 1.5"), "whole"),
-            (text().replacing("\"seed\": 1", with: "\"seed\": 99999999999999999999"), "64 bits"),
-            (text().replacing("\"heal_us\": 1000, ", with: ""), "heal_us"),
-            ("{", "ends too soon"), ("", "ends too soon"), ("[1, 2", "ends too soon"), ("nonsense", "unknown word"),
-            (text() + "x", "follows"), (String(repeating: "[", count: 64), "nested"),
+            ("at 1s kill nodes 2,9 for 1s", "'1s kill nodes 2,9 for 1s'"), ("at 1s..2x kill node 1", "'1s..2x'"),
+            ("at 1s evict node 1 policy lru", "allkeys-lru"), ("at 1s fail node 1 with RUDE", "BUSY"),
+            ("at 1s restore node 1 age -1s", "`age`"), ("at 1s client 4 acquires", "from 1 to 3"),
+            ("at 1s client 1 dances", "acquires, extends"), ("at 1s client 1 releases wait 1s", "takes only"),
+            ("at 1s client 1 acquires lock 2", "from 1 to 1"), ("rate 1/s\nat 1s client 1 acquires", "a script"),
+            ("expect luck", "stale-write"), ("with-body 101%", "to 100%"), ("client-settings colour=1", "like ttl=2s"),
+            ("views 1,9", "from 1 to 5"), ("rollout 1 to 2 both-at 1s new-at 2s", "each of the 3 clients"),
+            ("every 1s pause holder for 1s\nduration 10m", "more than 100"),
         ])
     func badInput(text: String, expected: String) {
-        do {
-            _ = try FaultSchedule(json: JSON(parsing: text))
-            Issue.record("it was taken: \(text.prefix(200))")
-        } catch let error as JSON.ParseError {
-            #expect(error.description.contains(expected), "\(error)")
-        } catch let error as ScheduleError {
-            #expect(error.description.contains(expected), "\(error)")
-        } catch {
-            Issue.record("another error: \(error)")
-        }
+        let error = #expect(throws: (any Error).self) { try RunDescription(text: text).schedule() }
+        #expect(error.map { "\($0)" }?.contains(expected) == true, "\(error as Any)")
     }
 
     @Test("JSON preserves strings with any characters")
@@ -146,7 +66,7 @@ struct ScheduleTests {
         #expect(small.options.clients <= 2)
         var simulation = Simulation(small)
         #expect(simulation.run().worst?.oracle == shrinker.oracle)
-        #expect(try FaultSchedule(json: JSON(parsing: small.json.text)) == small)
+        #expect(try RunDescription(text: small.text).schedule().text == small.text)
     }
 
     @Test("a schedule can be read again after all of it is shrunk away", arguments: Profile.allCases)
@@ -157,18 +77,18 @@ struct ScheduleTests {
             (schedule.faults, schedule.healAt, schedule.endAt) = ([], 1_000, 1_000)
             var shrinker = try #require(Shrinker(schedule))
             shrinker.shrink()
-            #expect(try FaultSchedule(json: JSON(parsing: shrinker.schedule.json.text)) == shrinker.schedule)
+            #expect(try RunDescription(text: shrinker.schedule.text).schedule().text == shrinker.schedule.text)
         }
     }
 
     @Test("a schedule that holds cannot be shrunk")
     func nothingToShrink() throws {
-        #expect(Shrinker(try #require(Scenario.named("happy-path")).schedule) == nil)
+        #expect(Shrinker(try Scenario(named: "happy-path").schedule) == nil)
     }
 
     @Test("a report is one file without external resources")
     func report() throws {
-        let scenario = try #require(Scenario.named("restart-without-persistence"))
+        let scenario = try Scenario(named: "restart-without-persistence")
         var simulation = Simulation(scenario.schedule, tracing: true)
         let outcome = simulation.run()
         let page = RunReport(scenario.schedule, outcome: outcome, trace: simulation.trace, command: "").html
@@ -185,7 +105,7 @@ struct ScheduleTests {
             ("bare-majority-then-loss", false), ("split-vote", false),
         ])
     func pauses(name: String, isNamed: Bool) throws {
-        let schedule = try #require(Scenario.named(name)).schedule
+        let schedule = try Scenario(named: name).schedule
         var simulation = Simulation(schedule, tracing: true)
         let outcome = simulation.run()
         let page = RunReport(schedule, outcome: outcome, trace: simulation.trace, command: "").html

@@ -52,8 +52,9 @@ struct TruthTests {
 
     @Test("unnamed settings are the library's defaults")
     func defaults() throws {
-        let options = try RunDescription([("workload", "requests")]).schedule().options
-        let simulated = ClientConfiguration(options, client: 0).redlock
+        let schedule = try RunDescription([("workload", "requests")]).schedule()
+        let options = schedule.options
+        let simulated = Redlock.Configuration(schedule, client: 0)
         #expect(String(reflecting: simulated) == String(reflecting: Redlock.Configuration()))
         #expect(.nanoseconds(options.ttl) == Redlock.defaultTTL)
         #expect(options.hasDefaultSettings, "profiles have the same defaults")
@@ -64,7 +65,7 @@ struct TruthTests {
         "the pause is the outage and the quarantine, or the rest of a dead holder's TTL",
         arguments: [
             ("--rate 10/s --at '2s failover node 1 for 5s' --duration 15s", 8.0),
-            ("--rate 10/s --at '2s failover node 1 for 5s' --duration 15s --lock textbook", 5),
+            ("--rate 10/s --at '2s failover node 1 for 5s' --duration 15s --quarantine off", 5),
             ("--rate 10/s --at '2s restart node 1' --duration 15s --quarantine 7s", 8),
             ("--work 2s --at '2s restart node 1' --duration 45s", 37),
             ("--work 2s --at '2s restart node 1' --duration 45s --quarantine 7s", 8),

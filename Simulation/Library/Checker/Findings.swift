@@ -15,10 +15,12 @@ package struct Findings: Sendable {
     var now: Int64 = 0
 
     private let judgesProgress: Bool
+    private let isLibrary: Bool
     /// Nil unless the run is traced.
     private var trace: [TraceRecord]?
 
-    init(judgesProgress: Bool, tracing: Bool) {
+    init(judgesProgress: Bool, isLibrary: Bool, tracing: Bool) {
+        self.isLibrary = isLibrary
         self.judgesProgress = judgesProgress
         trace = tracing ? [] : nil
     }
@@ -36,9 +38,12 @@ package struct Findings: Sendable {
     mutating func violate(_ oracle: Oracle, excuse: Excuse? = nil, message: @autoclosure () -> String) {
         // A run that cannot go on is a bug under any load.
         guard judgesProgress || !oracle.isLiveness || oracle == .progress else { return }
-        if let excuse { excusedGrants.insert(excuse.lease) } else { hasBug = true }
-        guard !violations.contains(where: { $0.oracle == oracle && $0.isBug == (excuse == nil) }) else { return }
-        let violation = Violation(oracle: oracle, at: now, message: message(), excuse: excuse)
+        let isBug = excuse == nil && isLibrary
+        hasBug = hasBug || isBug
+        if let excuse { excusedGrants.insert(excuse.lease) }
+        guard !violations.contains(where: { $0.oracle == oracle && $0.isBug == isBug }) else { return }
+        let violation = Violation(
+            oracle: oracle, at: now, message: message(), excuse: isLibrary ? excuse : nil, isBug: isBug)
         violations.append(violation)
         addToTrace(TraceRecord(.violation, at: now, text: violation.message))
     }

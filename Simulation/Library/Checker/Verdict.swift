@@ -102,10 +102,11 @@ package struct Violation: Hashable, Sendable {
     package let message: String
     package let excuse: Excuse?
 
-    package var isBug: Bool { excuse == nil }
+    /// Whether this library has broken its guarantee. Another lock has promised nothing.
+    package let isBug: Bool
 }
 
-package enum Verdict: String, Hashable, Sendable {
+package enum Verdict: String, Hashable, Sendable, CaseIterable {
     /// Every guarantee has held.
     case held
     /// A guarantee was violated after an assumption was broken. This is no evidence against the library.

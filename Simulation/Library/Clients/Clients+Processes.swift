@@ -206,6 +206,7 @@ extension Clients {
         abandonEverything(client, reason: "made anew", timeline: &timeline)
         processes[client].view = view(of: client, at: timeline.now)
         processes[client].engine = engine(of: client, at: timeline.now)
+        processes[client].textbook = textbook(of: client, at: timeline.now)
         processes[client].votes = (0, false)
         processes[client].lastTurn = nil
         processes[client].engineRandom = Randomness(

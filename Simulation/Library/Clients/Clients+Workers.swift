@@ -81,7 +81,7 @@ extension Clients {
         limits: RequestLimits = RequestLimits(), network: inout Network, timeline: inout Timeline
     ) {
         let client = workers[worker].client
-        guard let lock = processes[client].engine.newLock() else { return }
+        guard let lock = processes[client].newLock() else { return }
         let time = clientTime(client, at: timeline.now)
         let use = options.use(of: resource)
         let terms = workers[worker].random.terms(on: use, options: options)

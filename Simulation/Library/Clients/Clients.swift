@@ -63,7 +63,7 @@ struct Clients {
             clock: Clock(reading: random.within(0...1_000_000_000_000), rate: rate),
             wall: Clock(reading: 1_700_000_000_000_000_000 + skew, rate: rate),
             view: view(of: client, at: 0),
-            engine: engine(of: client, at: 0),
+            engine: engine(of: client, at: 0), textbook: textbook(of: client, at: 0),
             engineRandom: Randomness(seed: schedule.seed, purpose: .engine, index: client, epoch: 0),
             random: Randomness(seed: schedule.seed, purpose: .shell, index: client))
     }
@@ -72,6 +72,11 @@ struct Clients {
     func view(of client: Int, at time: Int64) -> [Int] {
         let lists = options.lists(of: client, at: time, mistake: mutant?.rollout)
         return lists[0] + lists.dropFirst().joined().filter { !lists[0].contains($0) }
+    }
+
+    /// Nil unless the run is one of the textbook lock.
+    func textbook(of client: Int, at time: Int64) -> TextbookClient? {
+        options.lock == .textbook ? TextbookClient(nodes: view(of: client, at: time).count, options: options) : nil
     }
 
     /// A new engine with the configuration that the client has at this time.

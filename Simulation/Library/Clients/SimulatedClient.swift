@@ -25,6 +25,8 @@ struct SimulatedClient {
     /// The run's node numbers, in the order of the client's own list.
     var view: [Int]
     var engine: Engine
+    /// If it is not nil, it gets all inputs, and the engine stays idle.
+    var textbook: TextbookClient?
     /// The random numbers of the engine, and of its driver.
     var engineRandom: any RandomNumberGenerator
     var random: Randomness
@@ -44,11 +46,14 @@ struct SimulatedClient {
     var isRunning: Bool { pauses == 0 && !isDown }
 
     var nextDeadline: Instant {
-        mutating get { engine.nextDeadline }
+        mutating get { textbook?.nextDeadline ?? engine.nextDeadline }
     }
+
+    mutating func newLock() -> LockID? { textbook?.newLock() ?? engine.newLock() }
 
     /// Calls the engine. `wall` is the wall clock in microseconds; nil if the engine does not get it.
     mutating func handle(_ event: Input, at time: Instant, wall: Int64?, into directives: inout [Directive]) {
+        if let own = textbook?.handle(event, at: time, using: &engineRandom) { return directives += own }
         engine.handle(event, at: time, wall: wall, using: &engineRandom, into: &directives)
     }
 }

@@ -44,6 +44,7 @@ struct Cluster: Sendable {
             node.persistence = node.store == .redis ? options.persistence : .aofAlways
             node.stored.hasScripts = node.store == .redis
             node.stored.hasQueues = node.store == .redis
+            node.syncPhase = schedule.syncPhase(ofNode: index)
             node.memoryRandom = Randomness(seed: schedule.seed, purpose: .node, index: index)
             // As after `redlock init`, so that a run does not begin with a quarantine.
             let incarnation = node.facts(as: index, at: 0).incarnation

@@ -44,6 +44,8 @@ package struct SimulatedNode: Sendable {
     var stoppedAt: Int64 = 0
     /// When all its data was last put on the disk, whatever its persistence.
     var savedAt = -Clock.never
+    /// See ``FaultSchedule/syncPhase(ofNode:)``.
+    var syncPhase: Int64 = 0
     /// How many faults keep it down now.
     var stops = 0
     /// The memory faults in force, of which the last one applies.
@@ -158,7 +160,9 @@ extension SimulatedNode {
     }
 
     func memory(losingPower: Bool, snapshotPeriod: Int64) -> Memory {
-        func asOf(every period: Int64) -> Memory { .asOf(max(stoppedAt / period * period, savedAt)) }
+        func asOf(every period: Int64) -> Memory {
+            .asOf(max(stoppedAt - (stoppedAt - syncPhase) % period, savedAt, 0))
+        }
         guard savedAt < stoppedAt else { return .whole }
         switch (persistence, persistenceAtStop) {
         case (.none, _): return .nothing

@@ -20,11 +20,15 @@ package struct FaultDescription: Sendable {
     private let subject: String
     /// The values as they were written, including those of `node` and `client`.
     private var parameters: [String: String] = [:]
+    /// The line as it was typed, for errors.
+    private let quoted: String
 
     init(timing: String, text: String) throws {
-        let words = text.replacing("without data", with: "data without").replacing("with data", with: "data with")
+        var words = text.replacing("without data", with: "data without").replacing("with data", with: "data with")
             .split(separator: " ").filter { $0 != "from" }
             .map { ["nodes": "node", "clients": "client"][$0, default: String($0)] }
+        if words.dropFirst(2).first == "holder" { words.insert("client", at: 2) }
+        quoted = "--\(timing) '\(text)'"
         guard words.count >= 4, words.count.isMultiple(of: 2) else {
             throw UsageError(
                 "--\(timing) '\(text)' is not a fault; write one like '10s kill node 2 for 5s', and see `redlock-sim help faults`"
@@ -46,14 +50,15 @@ package struct FaultDescription: Sendable {
 
     var killsClients: Bool { verb == "kill" && subject == "client" }
 
-    /// The fault as an option of a command.
-    var option: String {
+    var line: RunDescription.Line {
         let others = parameters.filter { $0.key != subject }.map { key, value in
             ["node": "from node \(value)", "client": "from client \(value)", "data": "\(value) data"][
                 key, default: "\(key) \(value)"]
         }
-        let words = [time, verb, subject, parameters[subject, default: ""]] + others.sorted()
-        return "--\(timing) '\(words.joined(separator: " "))'"
+        let words =
+            [time, verb, subject, parameters[subject, default: ""]] + others.filter { $0.hasPrefix("from") }
+            + others.filter { !$0.hasPrefix("from") }.sorted()
+        return (timing, words.joined(separator: " "))
     }
 
     /// One part, as it was written; nil if it was left out.
@@ -71,16 +76,16 @@ package struct FaultDescription: Sendable {
     /// The syntax of the verb. Throws if the subject or a parameter does not fit it.
     private func syntax() throws -> (syntax: FaultSyntax, kind: Fault.Kind) {
         guard let syntax = FaultSyntax.all.first(where: { $0.verb == verb }) else {
-            throw UsageError("\(option): unknown fault '\(verb)'; use \(FaultSyntax.all.map(\.verb).alternatives)")
+            throw UsageError("\(quoted): unknown fault '\(verb)'; use \(FaultSyntax.all.map(\.verb).alternatives)")
         }
         guard let kind = syntax.kinds[subject] else {
             throw UsageError(
-                "\(option): \(verb) needs a \(syntax.kinds.keys.sorted().alternatives), as in '\(syntax.example)'")
+                "\(quoted): \(verb) needs a \(syntax.kinds.keys.sorted().alternatives), as in '\(syntax.example)'")
         }
         let known = Set(syntax.parameters.keys).union([subject]).sorted()
         if let unused = parameters.keys.sorted().first(where: { !known.contains($0) }) {
             let names = known.map { "`\($0)`" }.alternatives
-            throw UsageError("\(option): \(verb) does not take `\(unused)`, only \(names), as in '\(syntax.example)'")
+            throw UsageError("\(quoted): \(verb) does not take `\(unused)`, only \(names), as in '\(syntax.example)'")
         }
         return (syntax, kind)
     }
@@ -89,15 +94,15 @@ package struct FaultDescription: Sendable {
     private func value(_ key: String) throws -> SettingValue? {
         let syntax = try syntax().syntax
         guard let text = parameters[key] ?? syntax.parameters[key] else { return nil }
-        guard !text.isEmpty else { throw UsageError("\(option): `\(key)` is missing, as in '\(syntax.example)'") }
-        return SettingValue(name: "\(option): `\(key)`", text: text)
+        guard !text.isEmpty else { throw UsageError("\(quoted): `\(key)` is missing, as in '\(syntax.example)'") }
+        return SettingValue(name: "\(quoted): `\(key)`", text: text)
     }
 }
 
 // MARK: - When and where
 
 extension FaultDescription {
-    private var timeValue: SettingValue { SettingValue(name: "\(option): the time", text: time) }
+    private var timeValue: SettingValue { SettingValue(name: "\(quoted): the time", text: time) }
 
     /// How long a run must be for this fault to end, or to recur five times on average; in nanoseconds.
     func timeNeeded() throws -> Int64 {
@@ -124,7 +129,8 @@ extension FaultDescription {
         }
         return try sources.enumerated().flatMap { index, source in
             var random = Randomness(seed: seed, purpose: .experiment, index: stream, epoch: index)
-            return try times(until: end, atMost: Self.occurrenceLimit / sources.count, using: &random).map { time in
+            return try times(in: options, until: end, atMost: Self.occurrenceLimit / sources.count, using: &random).map
+            { time in
                 var fault = source
                 fault.timing = "at"
                 fault.time = Format.argument(time)
@@ -142,18 +148,20 @@ extension FaultDescription {
         return fault
     }
 
-    private func times(until end: Int64, atMost limit: Int, using random: inout Randomness) throws -> [Int64] {
+    private func times(
+        in options: SimulationOptions, until end: Int64, atMost limit: Int, using random: inout Randomness
+    ) throws -> [Int64] {
         guard timing == "every" else {
             let range = try timeValue.timeRange()
-            guard range.upperBound < end else {
-                throw UsageError("\(option) is after the end of the run; raise --duration")
+            guard range.upperBound < end || options.load == nil else {
+                throw UsageError("\(quoted) is after the end of the run; raise --duration")
             }
             let offset = random.within(0...(range.upperBound - range.lowerBound) / Format.millisecond)
             return [range.lowerBound + offset * Format.millisecond]
         }
         let mean = try timeValue.time(atLeast: Format.millisecond)
         guard end / mean <= limit else {
-            throw UsageError("\(option) causes more than \(Self.occurrenceLimit) faults; lower --duration")
+            throw UsageError("\(quoted) causes more than \(Self.occurrenceLimit) faults; lower --duration")
         }
         return random.poissonTimes(meanInterval: mean, until: end).map { $0 / Format.millisecond * Format.millisecond }
     }
@@ -173,41 +181,87 @@ extension FaultDescription {
         var fault = Fault(try value("data")?.choice() == Data.without ? .nodeWipe : kind, at: try timeValue.time())
         fault.nodes = try indices("node", count: options.nodes)
         fault.clients = try indices("client", count: options.clients)
-        if let store = fault.nodes.map(options.store).first(where: { !syntax.stores.contains($0) }) {
+        if options.load != nil, let store = fault.nodes.map(options.store).first(where: { !syntax.stores.contains($0) })
+        {
             throw UsageError(
-                "\(option): \(verb) applies to \(syntax.stores.map(\.rawValue).alternatives), not to \(store)")
+                "\(quoted): \(verb) applies to \(syntax.stores.map(\.rawValue).alternatives), not to \(store)")
         }
-        if let length = try value("for")?.time(or: ["forever": Load.forever]) {
+        if let length = try value("for").map(Notation.duration.read) {
             // Only a fault with a duration has an end.
             fault.duration = max(length, 1_000)
         }
-        if let amount = try value("by") ?? value("lag") { fault.amount = try Self.amount(amount, of: kind) }
-        if kind == .nodeMemory {
-            fault.amount = 1_000
-            fault.text = Fault.EvictionPolicy.volatileLRU.rawValue
+        for value in try Self.amountKeys.compactMap(value) {
+            fault.amount = try kind.amountNotation(in: options).read(value)
         }
+        for value in try Self.textKeys.compactMap(value) {
+            guard let text = kind.texts.first(where: { $0.firstWord == value.text }) else {
+                throw value.error(expected: kind.texts.map(\.firstWord).alternatives)
+            }
+            fault.text = text
+        }
+        fault.direction = try value("direction")?.choice() ?? .both
         return fault
     }
 
-    private static func amount(_ value: SettingValue, of kind: Fault.Kind) throws -> Int64 {
-        switch kind.unit {
-        case .partsPerBillion: try value.percentage(in: -90...100, of: 1e9)
-        case .perMille: try value.percentage(in: 0...90, of: 1_000)
-        default: try value.time(atLeast: kind.mayBeNegative ? -SettingValue.longestTime : 0)
+    /// The parameters that can hold a fault's `amount`, and its `text`. No verb has two of either.
+    private static let amountKeys = ["by", "lag", "age", "lock", "to"]
+    private static let textKeys = ["with", "policy"]
+
+    /// Empty for the holder; see ``Fault/awaitsHolder``.
+    private func indices(_ key: String, count: Int) throws -> [Int] {
+        guard let value = try value(key), (key, value.text) != ("client", "holder") else { return [] }
+        return try value.indices(count: count, expected: "all, any, each, or numbers from 1 to \(count) (--\(key)s)")
+    }
+
+    /// The line that gives this fault.
+    init(_ fault: Fault, in options: SimulationOptions) {
+        let kind = fault.kind == .nodeWipe ? .nodeRestart : fault.kind
+        guard let syntax = FaultSyntax.all.first(where: { $0.kinds.values.contains(kind) }) else {
+            preconditionFailure("\(kind) has no verb")
+        }
+        var values = [
+            "node": Notation.indices().write(fault.nodes),
+            "client": fault.awaitsHolder ? "holder" : Notation.indices().write(fault.clients),
+            "for": Notation.duration.write(fault.duration), "data": fault.kind == .nodeWipe ? "without" : "with",
+            "direction": fault.direction.rawValue,
+        ]
+        for key in Self.amountKeys { values[key] = kind.amountNotation(in: options).write(fault.amount) }
+        for key in Self.textKeys { values[key] = fault.text.firstWord }
+        timing = "at"
+        time = Format.argument(fault.at)
+        verb = syntax.verb
+        quoted = fault.sentence
+        subject = kind.target == .node ? "node" : "client"
+        parameters = values.filter { key, value in syntax.parameters[key, default: value] != value }
+        parameters[subject] = values[subject]
+        // A reader should not have to know how long a fault lasts by default.
+        if !kind.isInstant { parameters["for"] = values["for"] }
+    }
+}
+
+extension Fault.Kind {
+    fileprivate func amountNotation(in options: SimulationOptions) -> Notation<Int64> {
+        switch unit {
+        case .partsPerBillion: .clockRate
+        case .perMille: .percentage(in: 0...(self == .linkLoss ? 90 : 100))
+        case .resource:
+            Notation(read: { Int64(try $0.integer(in: 1...options.resources) - 1) }, write: { String($0 + 1) })
+        case .fencingCounter: Notation(read: { Int64(try $0.integer(in: 1...Int.max)) }, write: { String($0) })
+        case .time, nil: .time(atLeast: mayBeNegative ? -Load.forever : 0)
         }
     }
 
-    /// Reads `all`, or a list such as `1,3-5`. The result counts from 0.
-    private func indices(_ key: String, count: Int) throws -> [Int] {
-        guard let value = try value(key) else { return [] }
-        guard value.text != "all" else { return Array(0..<count) }
-        let numbers = try value.parts(separatedBy: ",").flatMap { part in
-            let ends = try? part.parts(separatedBy: "-").map { try $0.integer(in: 1...count) }
-            guard let first = ends?.min(), let last = ends?.max() else {
-                throw value.error(expected: "all, any, each, or numbers from 1 to \(count) (--\(key)s)")
-            }
-            return first...last
+    /// The values that its `text` can have. A description names one by its first word.
+    fileprivate var texts: [String] {
+        switch self {
+        case .nodeSettings: SimulationOptions.Persistence.allCases.map(\.rawValue)
+        case .nodeMemory: Fault.EvictionPolicy.allCases.map(\.rawValue)
+        case .nodeHandshake: Fault.HandshakeDefect.allCases.map(\.rawValue)
+        default: FaultSchedule.errors
         }
-        return Set(numbers).sorted().map { $0 - 1 }
     }
+}
+
+extension String {
+    fileprivate var firstWord: String { String(prefix { $0 != " " }) }
 }

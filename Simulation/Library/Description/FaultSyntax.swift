@@ -12,7 +12,9 @@ package struct FaultSyntax: Sendable {
     package let example: String
     let help: String
 
-    package static let all = [
+    package static let all = everyday + rare
+
+    static let everyday = [
         FaultSyntax(
             verb: "kill", kinds: ["node": .nodeKill, "client": .clientCrash], parameters: ["for": "forever"],
             example: "kill node 2 for 5s",
@@ -38,10 +40,11 @@ package struct FaultSyntax: Sendable {
             help:
                 "A replica takes over the address at once, while the old primary goes on serving its open connections."),
         FaultSyntax(
-            verb: "partition", kinds: ["node": .partition, "client": .partition], parameters: linkParameters,
+            verb: "partition", kinds: ["node": .partition, "client": .partition],
+            parameters: linkParameters.merging(["direction": "both"]) { $1 },
             example: "partition client 1 from node 1,2 for 30s",
             help: "No message passes between these clients and nodes. Without `from`, a client is cut off from all "
-                + "nodes, or a node from all clients."),
+                + "nodes, or a node from all clients. `direction to-node` or `to-client` cuts only one way."),
         FaultSyntax(
             verb: "pause", kinds: ["node": .nodePause, "client": .clientPause], parameters: ["for": "forever"],
             example: "pause client 1 for 40s",
@@ -72,10 +75,85 @@ package struct FaultSyntax: Sendable {
             verb: "flush", kinds: ["node": .nodeFlush], parameters: [:], stores: [.redis], example: "flush node 1",
             help: "FLUSHALL deletes all keys of a node."),
         FaultSyntax(
-            verb: "evict", kinds: ["node": .nodeMemory], parameters: ["for": "1ms"], stores: [.redis],
+            verb: "evict", kinds: ["node": .nodeMemory],
+            parameters: ["for": "1ms", "policy": "volatile-lru", "by": "100%"], stores: [.redis],
             example: "evict node 1",
             help: "A node with the policy volatile-lru runs out of memory. It evicts all locks, and refuses new ones "
-                + "meanwhile."),
+                + "meanwhile. `policy` names another one, and `by` the share of commands that find no memory."),
+    ]
+
+    private static let rare = [
+        FaultSyntax(
+            verb: "slow-disk", kinds: ["node": .fsyncStall], parameters: ["by": "", "for": "forever"],
+            example: "slow-disk node 1 by 200ms", help: "Each write takes this much longer."),
+        FaultSyntax(
+            verb: "fail", kinds: ["node": .nodeErrors], parameters: ["with": "", "for": "forever"],
+            example: "fail node 1 with BUSY for 5s",
+            help: "A node answers with OOM, READONLY, LOADING, BUSY, MISCONF or NOAUTH."),
+        FaultSyntax(
+            verb: "promote", kinds: ["node": .nodeFailover], parameters: ["lag": "10ms"],
+            stores: [.redis, .postgresql, .mariadb], example: "promote node 1 lag 500ms",
+            help: "A failover that takes no time."),
+        FaultSyntax(
+            verb: "demote", kinds: ["node": .nodeReplica], parameters: ["for": "10s", "lag": "10ms"], stores: [.redis],
+            example: "demote node 1 for 5s",
+            help: "The address leads to a read-only replica, which is promoted after `for`."),
+        FaultSyntax(
+            verb: "restore", kinds: ["node": .nodeRestore], parameters: ["age": ""], example: "restore node 1 age 10s",
+            help: "A node's virtual machine goes back to a snapshot of its memory."),
+        FaultSyntax(
+            verb: "delete", kinds: ["node": .nodeEvict], parameters: ["lock": "1"], stores: [.redis],
+            example: "delete node 1 lock 1", help: "The key of one lock vanishes from a node."),
+        FaultSyntax(
+            verb: "persist", kinds: ["node": .nodeSettings], parameters: ["with": "", "for": "forever"],
+            stores: [.redis], example: "persist node 1 with none for 1m",
+            help: "An operator changes the --persistence of a node."),
+        FaultSyntax(
+            verb: "flush-scripts", kinds: ["node": .scriptFlush], parameters: [:], stores: [.redis],
+            example: "flush-scripts node 1", help: "SCRIPT FLUSH makes a node forget its scripts."),
+        FaultSyntax(
+            verb: "hide-info", kinds: ["node": .nodeInfoDenied], parameters: ["for": "forever"], stores: [.redis],
+            example: "hide-info node 1", help: "A node refuses INFO."),
+        FaultSyntax(
+            verb: "garble-info", kinds: ["node": .nodeHandshake], parameters: ["with": "", "for": "forever"],
+            stores: [.redis], example: "garble-info node 1 with no-run-id",
+            help: "A node's INFO is wrong: no-run-id, unknown-role, changing-run-id or changing-role."),
+        FaultSyntax(
+            verb: "strobe", kinds: ["node": .nodeClockStrobe], parameters: ["by": "", "for": "1s"],
+            stores: [.redis, .postgresql, .mariadb], example: "strobe node 1 by 5s for 2s",
+            help: "A node's wall clock jumps back and forth."),
+        FaultSyntax(
+            verb: "set-counters", kinds: ["node": .nodeBadCounter], parameters: ["to": "", "for": "forever"],
+            example: "set-counters node 1 to 9000000000000000",
+            help: "A node gets wrong fencing counters, which an operator corrects after `for`."),
+        FaultSyntax(
+            verb: "forget-counters", kinds: ["node": .nodeForgetCounters], parameters: ["age": ""],
+            example: "forget-counters node 1 age 1s",
+            help: "`redlock admin forget-counters` deletes older fencing counters."),
+        FaultSyntax(
+            verb: "suspend", kinds: ["client": .clientSuspend], parameters: ["for": "forever"],
+            example: "suspend client 1 for 40s", help: "A client's machine sleeps. Its clocks go on."),
+        FaultSyntax(
+            verb: "freeze", kinds: ["client": .clientStop], parameters: ["for": "forever", "lag": "0s"],
+            example: "freeze client 1 for 40s lag 1s",
+            help:
+                "A client's virtual machine stops with its clocks. Its wall clock is corrected `lag` after it resumes."),
+        FaultSyntax(
+            verb: "shutdown", kinds: ["client": .clientShutdown], parameters: ["for": "forever"],
+            example: "shutdown client 1 for 5s", help: "A client shuts down in order, and starts again after `for`."),
+        FaultSyntax(
+            verb: "break", kinds: ["client": .clientBreak], parameters: ["lock": "1", "for": "10ms"],
+            example: "break client 2 lock 1",
+            help: "`redlock break` runs on this client's machine: it reads the holder, and deletes its key after `for`."
+        ),
+        FaultSyntax(
+            verb: "reset", kinds: ["node": .linkReset, "client": .linkReset],
+            parameters: ["node": "all", "client": "all"], example: "reset client 1 from node 2",
+            help: "Connections are reset. Commands under way may still arrive."),
+        FaultSyntax(
+            verb: "block-dials", kinds: ["node": .dialsFail, "client": .dialsFail], parameters: linkParameters,
+            example: "block-dials client 1 for 10s", help: "New connections get no answer, and open ones go on working."
+        ),
     ]
 
     private static let linkParameters = ["node": "all", "client": "all", "for": "forever"]
@@ -98,12 +176,18 @@ package struct FaultSyntax: Sendable {
                 2   1,3   1-3   all      these, at the same time
                 any                      one, chosen at random each time
                 each                     all, each at its own random times
+              holder                   the client that holds a lock then, as in
+                                       `pause holder for 40s`; nothing happens if none does
 
             Faults may overlap: a node or a client is down until the last one has ended.
             A node that is down forever returns with its next restart or failover.
 
             The faults, with their defaults in brackets:
             \(entries.joined(separator: "\n"))
+
+            \(StepDescription.manual)
+
+            \(Expectation.manual)
             """
     }
 }

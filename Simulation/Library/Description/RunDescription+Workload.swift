@@ -32,9 +32,23 @@ extension Load {
 
 extension RunDescription {
     /// Whether the user has described a workload or a fault.
-    package var describesEvents: Bool { !faults.isEmpty || Load.options.contains { settings[$0.name] != nil } }
+    package var describesEvents: Bool {
+        !faults.isEmpty || !steps.isEmpty || Load.options.contains { settings[$0.name] != nil }
+    }
+
+    /// Whether the workload is a ``Load``, and neither a script nor the random workers of a profile.
+    var hasLoad: Bool { steps.isEmpty && !["script", "random"].contains(settings["workload"]) }
 
     func applyWorkload(to options: inout SimulationOptions) throws {
+        guard hasLoad else {
+            options.scripted = settings["workload", default: "script"] == "script"
+            guard steps.isEmpty || options.scripted else {
+                throw UsageError("--workload cannot be used: the steps are the workload")
+            }
+            try refuse(["rate", "work", "wait"], because: "it does not apply to a script")
+            options.resources = try value("locks", default: "1").integer(in: 1...Load.lockLimit)
+            return
+        }
         let load = try load()
         options.load = load
         options.hold = load.work.upperBound

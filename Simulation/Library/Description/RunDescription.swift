@@ -2,7 +2,8 @@ package import RedlockCommandSupport
 
 /// A run as its user describes it: lines of a name and a value, from options or from a file.
 ///
-/// A line is a ``RunSetting``, or a ``FaultDescription`` under `at` or `every`. The rule: *every line is applied or refused.* A
+/// A line is a ``RunSetting``, a ``FaultDescription``, a ``StepDescription`` or an ``Expectation``.
+/// The rule: *every line is applied or refused.* A
 /// description decides its ``FaultSchedule`` completely, so ``command(_:)`` reproduces the run. Sweeps and experiments only replace
 /// lines.
 package struct RunDescription: Sendable {
@@ -11,10 +12,18 @@ package struct RunDescription: Sendable {
     /// The values by name, as they were written.
     package var settings: [String: String] = [:]
     package var faults: [FaultDescription] = []
+    var steps: [StepDescription] = []
+    package var expectations: [Expectation] = []
+
+    init() {}
 
     package init(_ lines: [Line]) throws {
         for line in lines {
-            if FaultDescription.timings.contains(line.name) {
+            if line.name == "expect" {
+                expectations.append(try Expectation(line.value))
+            } else if line.name == "at", let step = StepDescription(line.value) {
+                steps.append(step)
+            } else if FaultDescription.timings.contains(line.name) {
                 faults.append(try FaultDescription(timing: line.name, text: line.value))
             } else if !RunSetting.names.contains(line.name) {
                 throw UsageError("unknown setting '\(line.name)'; use \(Self.options.map(\.name).alternatives)")
@@ -26,8 +35,9 @@ package struct RunDescription: Sendable {
 
     /// The lines as options of a command.
     package static let options =
-        RunSetting.deployment.map(\.option).under("Deployment") + RunSetting.lock.map(\.option).under("Lock")
-        + Load.options.under("Workload") + FaultDescription.options.under("Faults")
+        RunSetting.deployment.compactMap(\.option).under("Deployment")
+        + RunSetting.lock.compactMap(\.option).under("Lock")
+        + Load.options.under("Workload") + (FaultDescription.options + [Expectation.option]).under("Faults and steps")
         + RunSetting.randomness.under("Randomness")
 
     package func setting(_ name: String, to value: String?) -> RunDescription {
@@ -36,20 +46,18 @@ package struct RunDescription: Sendable {
         return description
     }
 
-    /// The command line that runs this description.
-    package func command(_ subcommand: String = "run") -> String {
-        let options = RunSetting.names.compactMap { name in
-            settings[name].map { name == "fencing" ? ($0 == "on" ? "--fencing" : "") : "--\(name) \($0)" }
-        }
-        return (["redlock-sim", subcommand] + options.filter { !$0.isEmpty } + faults.map(\.option))
-            .joined(separator: " ")
+    /// The setting that a line decides or refines.
+    package static func setting(of line: Line) -> String {
+        line.name == "vary"
+            ? String(line.value.prefix { $0 != "=" })
+            : RunSetting.details.first { $0.name == line.name }?.refined ?? line.name
     }
 
     package func value(_ name: String, default fallback: String) -> SettingValue {
         SettingValue(name: "--\(name)", text: settings[name, default: fallback])
     }
 
-    package func seed() throws -> UInt64 { UInt64(try value("seed", default: "1").integer(in: 0...Int.max / 2)) }
+    package func seed() throws -> UInt64 { UInt64(try value("seed", default: "1").integer(in: 0...Int.max)) }
 
     /// Throws if one of these settings is given.
     package func refuse(_ names: [String], because reason: String) throws {
@@ -61,15 +69,26 @@ package struct RunDescription: Sendable {
 // MARK: - The schedule
 
 extension RunDescription {
-    package func schedule() throws -> FaultSchedule {
+    /// The schedule of a simulation.
+    package func schedule() throws -> FaultSchedule { try plan().findingHolders() }
+
+    /// The schedule, in which faults may still await their holder.
+    package func plan() throws -> FaultSchedule {
         guard settings["profile"] == nil else { return try randomSchedule() }
-        try refuse(["mutant"], because: "it needs --profile")
-        var schedule = FaultSchedule(seed: try seed())
-        schedule.options = try simulationOptions()
-        schedule.endAt = try duration()
-        schedule.healAt = schedule.endAt
+        var schedule = try scheduleWithoutEvents()
         let faults = try withFixedFaults().faults.map { try $0.fault(in: schedule.options) }
         schedule.faults = faults.flatMap { Self.ending($0, atNextRestartIn: faults) }
+        schedule.script = try steps.map { try $0.step(in: schedule.options) }.sorted { $0.at < $1.at }
+        return schedule
+    }
+
+    func scheduleWithoutEvents() throws -> FaultSchedule {
+        var schedule = FaultSchedule(seed: try seed())
+        schedule.options = try simulationOptions()
+        schedule.mutant = settings["mutant"]
+        schedule.endAt = try value("end", default: Format.argument(duration())).time()
+        schedule.healAt = try value("heal", default: Format.argument(schedule.options.scripted ? 0 : schedule.endAt))
+            .time()
         return schedule
     }
 
@@ -105,7 +124,9 @@ extension RunDescription {
     private func configuration() throws -> SimulationOptions {
         var options = SimulationOptions()
         for setting in RunSetting.all {
-            try setting.apply(SettingValue(name: setting.name, text: setting.defaultValue), &options)
+            if let text = setting.defaultValue {
+                try setting.apply(SettingValue(name: setting.name, text: text), &options)
+            }
         }
         try applySettings(to: &options)
         return options
@@ -114,26 +135,31 @@ extension RunDescription {
     private func simulationOptions() throws -> SimulationOptions {
         var options = try configuration()
         try applyWorkload(to: &options)
+        for setting in RunSetting.details where settings[setting.name] != nil {
+            try setting.apply(value(setting.name, default: ""), &options)
+        }
+        try options.checkDetails()
         return options
     }
 
     /// The length of the run in nanoseconds. By default, every fault happens and the lock has the time to recover from it.
     package func duration() throws -> Int64 {
         guard settings["duration"] == nil else {
-            return try value("duration", default: "").time(atLeast: Format.second)
+            return try value("duration", default: "").time(atLeast: hasLoad ? Format.second : 0)
         }
         let options = try configuration()
-        let work = try value("work", default: "1m").timeRange(or: ["forever": 0]).upperBound
+        let work = try value("work", default: hasLoad ? "1m" : "0s").timeRange(or: ["forever": 0]).upperBound
         let requests = try 5 * value("rate", default: "1/s").interval()
         let aftermath = max(options.ttl + options.recovery, work) + 4 * Format.second
-        let needed = try max(faults.map { try $0.timeNeeded() }.reduce(0, max) + aftermath, requests)
+        let times = try faults.map { try $0.timeNeeded() } + steps.map { try $0.time() }
+        let needed = max(times.reduce(0, max) + aftermath, requests)
         return min(needed, SettingValue.longestTime)
     }
 
     /// Applies the settings of the deployment and of the lock.
     package func applySettings(to options: inout SimulationOptions) throws {
         for setting in RunSetting.all where settings[setting.name] != nil {
-            try setting.apply(value(setting.name, default: setting.defaultValue), &options)
+            try setting.apply(value(setting.name, default: ""), &options)
             // A profile gives some clients their own settings, which would override this one.
             options.clientSettings = []
         }
@@ -141,10 +167,14 @@ extension RunDescription {
             throw UsageError("--store names \(options.stores.count) nodes, but --nodes is \(options.nodes)")
         }
         guard options.ttl >= options.shortestRequest else { throw UsageError("etcd needs a --ttl of at least 5s") }
-        if settings["lock"] == "textbook" {
-            try refuse(["quarantine", "clock-watch"], because: "the textbook lock has none; use --lock default")
+        if options.lock == .textbook {
+            let protections = ["quarantine", "clock-watch", "fencing"].filter { settings[$0] != "off" }
+            try refuse(
+                protections + ["profile", "mutant"], because: "the textbook lock has none; use --lock swift-redlock")
+            options.quarantine = 0
+            options.watchesClocks = false
         }
-        if !options.has(.redis) { try refuse(["persistence"], because: "it applies to Redis nodes only") }
+        if hasLoad, !options.has(.redis) { try refuse(["persistence"], because: "it applies to Redis nodes only") }
     }
 }
 
@@ -153,8 +183,10 @@ extension RunDescription {
 extension RunDescription {
     /// The profile that draws the workload, the faults and all settings that are not given.
     package func profile() throws -> Profile {
-        guard faults.isEmpty else { throw UsageError("--at and --every cannot be used: --profile draws the faults") }
-        try refuse(Load.options.map(\.name), because: "--profile draws the workload")
+        guard faults.isEmpty, steps.isEmpty else {
+            throw UsageError("--at and --every cannot be used: --profile draws the faults")
+        }
+        try refuse(Load.options.map(\.name) + RunSetting.details.map(\.name), because: "--profile draws the workload")
         return try value("profile", default: Profile.tolerated.rawValue).choice()
     }
 

@@ -1,132 +1,127 @@
 import RedlockCommandSupport
 import RedlockCore
 
-/// A setting of the deployment or of the lock. The defaults are those of the library, and of Redis as it comes.
+/// A line of a description that sets a part of the ``SimulationOptions``. The defaults are those of the library and of Redis.
 struct RunSetting: Sendable {
     let name: String
-    /// Nil for a flag.
-    let placeholder: String?
-    let defaultValue: String
-    let help: String
     let apply: @Sendable (SettingValue, inout SimulationOptions) throws -> Void
+    /// The value that comes closest to these options.
+    let write: @Sendable (SimulationOptions) -> String
+    /// Nil for a maintainers' setting, which only a file can have.
+    private(set) var option: Option?
+    private(set) var defaultValue: String?
+    /// The users' setting that this one refines. An option of that name replaces both.
+    private(set) var refined: String?
 
-    var option: Option {
-        guard let placeholder else { return Option(name, help: help) }
-        return Option(name, value: .text(placeholder), help: "\(help) (\(defaultValue))")
+    init<Value>(
+        _ name: String, as notation: Notation<Value>, get: @escaping @Sendable (SimulationOptions) -> Value,
+        set: @escaping @Sendable (inout SimulationOptions, Value) throws -> Void
+    ) {
+        self.name = name
+        apply = { try set(&$1, notation.read($0)) }
+        write = { notation.write(get($0)) }
     }
 
-    /// In the order in which they are applied: `fencing` needs the number of `clients`.
+    init<Value>(
+        _ name: String, for path: any WritableKeyPath<SimulationOptions, Value> & Sendable, as notation: Notation<Value>
+    ) {
+        self.init(name, as: notation, get: { $0[keyPath: path] }, set: { $0[keyPath: path] = $1 })
+    }
+
+    func refining(_ name: String) -> RunSetting {
+        var setting = self
+        setting.refined = name
+        return setting
+    }
+
+    private func forUsers(_ placeholder: String, default value: String, help: String) -> RunSetting {
+        var setting = self
+        setting.option = Option(name, value: .text(placeholder), help: "\(help) (\(value))")
+        setting.defaultValue = value
+        return setting
+    }
+}
+
+extension RunSetting {
+    /// In the order in which they are applied: `fencing` needs the number of `clients`. The workload and the ``details`` follow.
     static let all = deployment + lock
 
-    static let names = all.map(\.name) + (Load.options + randomness).map(\.name)
+    static let names =
+        all.map(\.name) + (Load.options + randomness).map(\.name) + details.map(\.name) + [
+            "heal", "end", "simulated-only",
+        ]
 
     static let deployment = [
-        RunSetting(name: "nodes", placeholder: "N", defaultValue: "5", help: "independent nodes, at most 15") {
-            value, options in
-            options.nodes = try value.integer(in: 1...15)
-            options.stores = Array(options.stores.prefix(options.nodes))
-            options.nodeRates = Array(options.nodeRates.prefix(options.nodes))
-        },
-        RunSetting(
-            name: "store", placeholder: "NAME", defaultValue: "redis",
-            help: "redis, postgresql, mariadb or etcd; with redis+etcd, the nodes alternate"
-        ) { value, options in
-            let stores: [NodeStore] = try value.parts(separatedBy: "+").map { try $0.choice() }
+        RunSetting("nodes", as: .number(in: 1...15), get: { $0.nodes }) { options, count in
+            options.nodes = count
+            options.stores = Array(options.stores.prefix(count))
+            options.nodeRates = Array(options.nodeRates.prefix(count))
+        }.forUsers("N", default: "5", help: "independent nodes, at most 15"),
+        RunSetting("store", as: Notation<NodeStore>.word.list(separatedBy: "+"), get: { $0.stores }) {
+            options, stores in
             options.stores = stores == [.redis] ? [] : stores
-        },
-        RunSetting(
-            name: "persistence", placeholder: "MODE", defaultValue: "rdb",
-            help: "none, aof-everysec, aof-always, or rdb for a snapshot every 5 minutes"
-        ) { value, options in
-            options.persistence = try value.choice()
+        }.forUsers(
+            "NAME", default: "redis", help: "redis, postgresql, mariadb or etcd; with redis+etcd, the nodes alternate"),
+        RunSetting("persistence", as: .word, get: { $0.persistence }) { options, persistence in
+            options.persistence = persistence
             options.snapshotPeriod = 300 * Format.second
-        },
-        RunSetting(name: "clients", placeholder: "N", defaultValue: "3", help: "client processes, at most 64") {
-            value, options in
-            options.clients = try value.integer(in: 1...64)
-            options.clientRates = Array(options.clientRates.prefix(options.clients))
-        },
-        RunSetting(
-            name: "latency", placeholder: "TIME", defaultValue: "1ms", help: "mean round trip; varies by up to 50 %"
-        ) { value, options in
+        }.forUsers(
+            "MODE", default: "rdb", help: "none, aof-everysec, aof-always, or rdb for a snapshot every 5 minutes"),
+        RunSetting("clients", as: .number(in: 1...64), get: { $0.clients }) { options, count in
+            options.clients = count
+            options.clientRates = Array(options.clientRates.prefix(count))
+        }.forUsers("N", default: "3", help: "client processes, at most 64"),
+        RunSetting("latency", as: .time(atLeast: 4_000, atMost: SettingValue.longestTime), get: { 4 * $0.delay }) {
+            options, roundTrip in
             // The mean round trip of a link is three times the delay, plus the jitter.
-            options.delay = FaultSchedule.microseconds(try value.time(atLeast: Format.millisecond / 10) / 4)
+            options.delay = FaultSchedule.microseconds(roundTrip / 4)
             options.jitter = options.delay
-        },
+        }.forUsers("TIME", default: "1ms", help: "mean round trip; varies by up to 50 %"),
     ]
 
-    private enum Algorithm: String, CaseIterable {
-        case `default`
-        case textbook
-    }
+    private static let timeout = Notation.time(atLeast: Format.millisecond, atMost: 60 * Format.second)
 
     static let lock = [
+        RunSetting("lock", for: \.lock, as: .word)
+            .forUsers(
+                "KIND", default: "swift-redlock",
+                help: "this library, or textbook for the algorithm of the Redis documentation"),
+        RunSetting("ttl", for: \.ttl, as: .time(atLeast: 10 * Format.millisecond, atMost: SettingValue.longestTime))
+            .forUsers("TIME", default: "30s", help: "lifetime of a lease"),
+        RunSetting("short-timeouts", as: .onOff, get: { $0.hasShortTimeouts }) { options, isOn in
+            if isOn { options.shortenTimes(ttl: options.ttl) }
+        },
+        RunSetting("renew", as: .onOff, get: { $0.autoRenewing > 0 }) { options, isOn in
+            options.autoRenewing = isOn ? 1_000 : 0
+        }.forUsers("on|off", default: "on", help: "renew leases automatically"),
         RunSetting(
-            name: "lock", placeholder: "KIND", defaultValue: "default",
-            help: "default, or textbook for Redlock without quarantine, reclaim and clock watch"
-        ) { value, options in
-            let isProtected = try value.choice() == Algorithm.default
-            options.watchesClocks = isProtected
-            options.setQuarantine(isProtected ? QuarantineTimes.standard.request.count : 0)
-        },
-        RunSetting(name: "ttl", placeholder: "TIME", defaultValue: "30s", help: "lifetime of a lease") {
-            value, options in
-            options.ttl = try value.time(atLeast: 100 * Format.millisecond)
-        },
-        RunSetting(
-            name: "renew", placeholder: "on|off", defaultValue: "on", help: "renew leases automatically"
-        ) { value, options in
-            options.autoRenewing = try value.isOn() ? 1_000 : 0
-        },
-        RunSetting(
-            name: "quarantine", placeholder: "TIME", defaultValue: "auto",
-            help: "pause after a restart or a failover: a time, off, or auto for 3s with requests and 36s with jobs"
-        ) { value, options in
-            let words = ["off": 0, "auto": QuarantineTimes.standard.request.count]
-            options.setQuarantine(try value.time(atLeast: Format.second, or: words))
-        },
-        RunSetting(
-            name: "fencing", placeholder: nil, defaultValue: "off",
-            help: "the protected resource checks fencing tokens; on or off with --vary"
-        ) { value, options in
-            options.fencedClients = try value.isOn() ? options.clients : 0
-        },
-        RunSetting(
-            name: "clock-watch", placeholder: "on|off", defaultValue: "on", help: "renew when a node's clock gains"
-        ) { value, options in
-            options.watchesClocks = try value.isOn()
-        },
-        RunSetting(
-            name: "drift-factor", placeholder: "N%", defaultValue: "1%", help: "allowed difference of clock rates"
-        ) { value, options in
-            options.driftPartsPerMillion = try value.percentage(in: 0...50, of: 1_000_000)
-        },
-        RunSetting(
-            name: "node-timeout", placeholder: "TIME", defaultValue: "500ms", help: "time for a node to answer"
-        ) { value, options in
-            options.nodeTimeout = try value.time(atLeast: Format.millisecond, atMost: 60 * Format.second)
-        },
-        RunSetting(
-            name: "connect-timeout", placeholder: "TIME", defaultValue: "2s", help: "time to connect to a node"
-        ) { value, options in
-            options.connectTimeout = try value.time(atLeast: Format.millisecond, atMost: 60 * Format.second)
-        },
+            "quarantine",
+            as: .time(
+                atLeast: Format.second, atMost: SettingValue.longestTime,
+                or: ["off": 0, "auto": QuarantineTimes.standard.request.count]), get: { $0.quarantine }
+        ) { options, length in
+            options.quarantine = length
+            options.recovery = QuarantineTimes(all: Nanoseconds(length)).recovery.count
+        }.forUsers(
+            "TIME", default: "auto",
+            help: "pause after a restart or a failover: a time, off, or auto for 3s with requests and 36s with jobs"),
+        RunSetting("fencing", as: .onOff, get: { $0.fencedClients > 0 }) { options, isOn in
+            options.fencedClients = isOn ? options.clients : 0
+        }.forUsers("on|off", default: "off", help: "the protected resource checks fencing tokens"),
+        RunSetting("clock-watch", for: \.watchesClocks, as: .onOff)
+            .forUsers("on|off", default: "on", help: "renew when a node's clock gains"),
+        RunSetting("drift-factor", for: \.driftPartsPerMillion, as: .driftFactor)
+            .forUsers("N%", default: "1%", help: "allowed difference of clock rates"),
+        RunSetting("node-timeout", for: \.nodeTimeout, as: timeout)
+            .forUsers("TIME", default: "500ms", help: "time for a node to answer"),
+        RunSetting("connect-timeout", for: \.connectTimeout, as: timeout)
+            .forUsers("TIME", default: "2s", help: "time to connect to a node"),
     ]
 
     static let randomness = [
         Option("seed", value: .text("N"), help: "seed of all random choices; the first one of many runs (1)"),
-        Option(
-            "profile", value: .choice("PROFILE", Profile.allCases.map(\.rawValue)),
-            help: "for maintainers: draw the workload, the faults and unnamed settings at random: "
-                + Profile.allCases.map(\.rawValue).alternatives),
-        Option("mutant", value: .text("NAME"), help: "with --profile: add a bug of `mutants --list`"),
+        Option("profile", value: .choice("PROFILE", Profile.allCases.map(\.rawValue)), help: "draw the run at random")
+            .hidden(),
+        Option("mutant", value: .text("NAME"), help: "add a bug of `mutants --list`").hidden(),
     ]
-}
-
-extension SimulationOptions {
-
-    fileprivate mutating func setQuarantine(_ length: Int64) {
-        quarantine = length
-        recovery = QuarantineTimes(all: Nanoseconds(length)).recovery.count
-    }
 }

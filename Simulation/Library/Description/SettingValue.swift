@@ -4,6 +4,8 @@ import RedlockCommandSupport
 package struct SettingValue: Sendable {
     let name: String
     let text: String
+    /// What the user wrote, of which ``text`` may be a part.
+    private var whole: String
 
     /// The longest time in a description, in nanoseconds.
     package static let longestTime = 86_400 * Format.second
@@ -11,13 +13,20 @@ package struct SettingValue: Sendable {
     package init(name: String, text: String) {
         self.name = name
         self.text = text
+        whole = text
     }
 
-    func error(expected: String) -> UsageError { UsageError("\(name) is '\(text)'; it must be \(expected)") }
+    func error(expected: String) -> UsageError {
+        UsageError("\(name) is '\(whole)'; \(text == whole ? "it" : "'\(text)'") must be \(expected)")
+    }
 
     func parts(separatedBy separator: String) -> [SettingValue] {
         text.split(separator: separator, omittingEmptySubsequences: false)
-            .map { SettingValue(name: name, text: String($0)) }
+            .map {
+                var part = SettingValue(name: name, text: String($0))
+                part.whole = whole
+                return part
+            }
     }
 
     package func integer(in range: ClosedRange<Int>) throws -> Int {
@@ -25,6 +34,19 @@ package struct SettingValue: Sendable {
             throw error(expected: "a number from \(range.lowerBound) to \(range.upperBound)")
         }
         return number
+    }
+
+    /// Reads `all`, or a list such as `1,3-5`, in its order. The result counts from 0.
+    func indices(count: Int, expected: String? = nil) throws -> [Int] {
+        guard text != "all" else { return Array(0..<count) }
+        let numbers = try parts(separatedBy: ",").flatMap { part in
+            let ends = try? part.parts(separatedBy: "-").map { try $0.integer(in: 1...count) }
+            guard let first = ends?.min(), let last = ends?.max() else {
+                throw error(expected: expected ?? "all, or numbers from 1 to \(count)")
+            }
+            return first...last
+        }
+        return numbers.enumerated().filter { numbers.firstIndex(of: $1) == $0 }.map { $1 - 1 }
     }
 
     func choice<Choice: CaseIterable & RawRepresentable<String>>() throws -> Choice {
@@ -48,7 +70,7 @@ package struct SettingValue: Sendable {
         if let time = words[text] { return time }
         let sign: Int64 = text.hasPrefix("-") ? -1 : 1
         let time = Duration(argument: String(text.trimmingPrefix(sign < 0 ? "-" : "+")))
-            .map { sign * FaultSchedule.microseconds(Int64($0.attoseconds / 1_000_000_000)) }
+            .map { sign * FaultSchedule.microseconds(Int64($0.attoseconds / 1_000_000_000) + 500) }
         guard let time, time == 0 || text.last?.isLetter == true, (least...most).contains(time) else {
             let range = "a time from \(Format.argument(least)) to \(Format.argument(most)), with a unit: ms, s, m or h"
             throw error(expected: (words.keys.sorted() + [range]).alternatives)

@@ -91,7 +91,7 @@ package struct Experiment: Sendable {
         let schedule = try description(ofRun: number).schedule()
         let outcome = schedule.simulate()
         let metrics = Metric.all.map { metric in
-            (metric.column, schedule.options.load.flatMap { metric.value(outcome, $0) })
+            (metric.column, metric.value(outcome, schedule.options.load))
         }
         return Sample(
             number: number, symptoms: Set(Symptom.all.filter { $0.isShown(outcome) }.map(\.column)),

@@ -6,6 +6,12 @@ extension ExperimentResult {
     /// All files but the timelines.
     package var files: [File] { [("results.csv", csv), ("index.html", index)] + charts }
 
+    /// Whether some experiment writes a file of this name.
+    package static func isOutput(_ name: String) -> Bool {
+        let charts = (symptoms.map(\.column) + Metric.all.map(\.column)).map { $0 + ".svg" }
+        return charts.contains(name) || name.wholeMatch(of: /timeline-\d+\.html/) != nil
+    }
+
     /// Shrinks the example of a cell, and draws it; nil if nothing went wrong there.
     package func timeline(of row: Row) throws -> File? {
         try row.example.map { example in
@@ -27,20 +33,27 @@ extension ExperimentResult {
             }
         }
         return shares
-            + Metric.all.filter(isMeasured).map { metric in
-                chart(metric.column, title: "\(metric.title), \(metric.unit)", limit: metric.limit) { $0.mean(metric) }
+            + Metric.all.filter { isMeasured($0) && $0.column != Metric.availability.column }.map { metric in
+                chart(
+                    metric.column, title: "\(metric.title), \(metric.unit)", limit: metric.limit,
+                    isLogarithmic: metric.isLogarithmic
+                ) { $0.mean(metric) }
             }
     }
 
     /// The first axis runs to the right, and each value of the second one is a line.
-    private func chart(_ name: String, title: String, limit: Double, value: (Row) -> Estimate?) -> File {
+    private func chart(
+        _ name: String, title: String, limit: Double, isLogarithmic: Bool = false, value: (Row) -> Estimate?
+    ) -> File {
         let axes = experiment.axes.enumerated().map { index, axis in
             Plot.Axis(
                 name: axis.name, labels: axis.values,
                 defaults: axis.values.filter { experiment.isDefault($0, onAxis: index) })
         }
         let padded = axes + [Plot.Axis(), Plot.Axis()]
-        let plot = Plot(title: title, limit: limit, horizontal: padded[0], series: padded[1], values: rows.map(value))
+        let plot = Plot(
+            title: title, limit: limit, horizontal: padded[0], series: padded[1], values: rows.map(value),
+            isLogarithmic: isLogarithmic)
         return (name + ".svg", plot.svg)
     }
 

@@ -28,10 +28,11 @@ package struct ExperimentResult: Sendable {
 
     static let symptoms: [Symptom] = [.overlap, .lostLock, .staleWrite, .failedRequest, .unfinishedOutage, .bug]
 
+    /// - Parameter samples: Those of all runs, or of the first ones. Only a cell that is complete gets a row.
     package init(_ experiment: Experiment, samples: [Experiment.Sample]) {
         self.experiment = experiment
         let sorted = samples.sorted { $0.number < $1.number }
-        rows = experiment.cells.enumerated().map { index, cell in
+        rows = experiment.cells.prefix(samples.count / experiment.seeds).enumerated().map { index, cell in
             Row(
                 values: cell.values, samples: Array(sorted.dropFirst(index * experiment.seeds).prefix(experiment.seeds))
             )
@@ -66,10 +67,14 @@ package struct ExperimentResult: Sendable {
         func any(_ symptom: Symptom) -> Bool { rows.contains { $0.count(symptom) > 0 } }
         let remarks = [
             (any(.unfinishedOutage), " With >=, some runs ended before their outage did; see --duration."),
+            (
+                rows.count < experiment.cells.count,
+                " Interrupted after \(rows.count) of \(experiment.cells.count) rows."
+            ),
             (hasBug, " Some runs broke the guarantee although its assumptions held: that is a bug."),
             (
                 !hasBug && (any(.overlap) || any(.staleWrite)),
-                " The second holders and stale writes were outside the guarantee, not bugs."
+                " No second holder or stale write was a bug of this library."
             ),
         ]
         return "\(Format.count(experiment.seeds, "run")) of \(lengths.alternatives) for each row. "

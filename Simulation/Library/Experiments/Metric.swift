@@ -29,16 +29,23 @@ struct Metric: Sendable {
     let title: String
     let unit: String
     var limit = Double.infinity
+    var isLogarithmic = false
     /// Nil if the run does not have it.
-    let value: @Sendable (Outcome, Load) -> Double?
+    let value: @Sendable (Outcome, Load?) -> Double?
 
     static let availability = shareOfRequests(column: "availability_percent", title: "requests answered") {
         $0.latencies.count + $0.declinedRequests
     }
+    /// On a linear scale, an availability of 99 % looks like one of 99.9 %.
+    static let unavailability = Metric(
+        column: "unavailability_percent", title: "requests not answered", unit: "%", limit: 100, isLogarithmic: true
+    ) {
+        availability.value($0, $1).map { 100 - $0 }
+    }
     static let granted = shareOfRequests(column: "granted_percent", title: "requests granted") { $0.latencies.count }
     static let heldTime = Metric(column: "held_percent", title: "time with a holder", unit: "%", limit: 100) {
         outcome, load in
-        load.kind == .requests ? nil : 100 * Double(outcome.measurements.heldTime) / Double(load.end)
+        load.flatMap { $0.kind == .requests ? nil : 100 * Double(outcome.measurements.heldTime) / Double($0.end) }
     }
     static let outage = Metric(column: "longest_without_grant_s", title: "longest without a grant", unit: "s") {
         outcome, _ in
@@ -46,7 +53,7 @@ struct Metric: Sendable {
     }
 
     static let all = [
-        availability, granted, heldTime, outage, latency(percentile: 50), latency(percentile: 99),
+        availability, unavailability, granted, heldTime, outage, latency(percentile: 50), latency(percentile: 99),
         Metric(column: "overlap_s", title: "time with two holders", unit: "s") { outcome, _ in
             Double(outcome.measurements.overlapTime) / 1e9
         },
@@ -66,7 +73,7 @@ struct Metric: Sendable {
         column: String, title: String, _ count: @escaping @Sendable (Measurements) -> Int
     ) -> Metric {
         Metric(column: column, title: title, unit: "%", limit: 100) { outcome, load in
-            guard outcome.measurements.requests > 0, load.interval != nil else { return nil }
+            guard outcome.measurements.requests > 0, load?.interval != nil else { return nil }
             return 100 * Double(count(outcome.measurements)) / Double(outcome.measurements.requests)
         }
     }

@@ -1,4 +1,5 @@
 import RedlockCommandSupport
+import RedlockPlatform
 
 /// Lines with error bars over a few points, as one SVG file. It is readable on white and on black, and without
 /// distinguishing colours. The same values give the same bytes.
@@ -18,6 +19,8 @@ struct Plot {
     let series: Axis
     /// For each point and each line; the line changes fastest.
     let values: [Estimate?]
+    /// Whether each step of the vertical scale is a factor of ten. Lower values are drawn at its bottom.
+    var isLogarithmic = false
 
     /// Whether the points are on a scale. If they are only cases, no line joins them.
     private var isOrdered: Bool { horizontal.labels.allSatisfy { $0.contains(where: \.isNumber) } }
@@ -56,7 +59,7 @@ struct Plot {
             let y = legend + Double(index) * Self.legendLine
             text += path(index, points: [(Self.left, y - 4), (Self.left + 40, y - 4)])
             text += marker(index, x: Self.left + 20, y: y - 4)
-            let mark = series.defaults.contains(name) && name != "default" ? " (default)" : ""
+            let mark = series.defaults.contains(name) ? " (default)" : ""
             text += label("\(series.name) = \(name)\(mark)", x: Self.left + 50, y: y, anchor: "start")
         }
         return text + "</svg>\n"
@@ -86,18 +89,22 @@ struct Plot {
     private func x(_ point: Int) -> Double {
         Self.left + width * (Double(point) + 0.5) / Double(horizontal.labels.count)
     }
-    private func y(_ value: Double) -> Double { Self.top + Self.height * (1 - value / scaleEnd) }
+    private func y(_ value: Double) -> Double {
+        Self.top + Self.height * (isLogarithmic ? min(log10(scaleEnd / value) / 4, 1) : 1 - value / scaleEnd)
+    }
 
     private var axes: String {
         var text = label(title.capitalizedFirst, x: Self.left, y: 18, anchor: "start", style: "title")
         for step in 0...4 {
-            let value = scaleEnd * Double(step) / 4
+            let value = scaleEnd * (isLogarithmic ? pow(10, Double(step - 4)) : Double(step) / 4)
             text += rule(step == 0 ? "axis" : "grid", from: (Self.left, y(value)), to: (Self.left + width, y(value)))
-            text += label(number(value), x: Self.left - 6, y: y(value) + 4, anchor: "end")
+            text += label(
+                (isLogarithmic && step == 0 ? "≤ " : "") + number(value), x: Self.left - 6, y: y(value) + 4,
+                anchor: "end")
         }
         for (point, name) in horizontal.labels.enumerated() {
             text += label(name, x: x(point), y: y(0) + 18, anchor: "middle")
-            if horizontal.defaults.contains(name), name != "default" {
+            if horizontal.defaults.contains(name) {
                 text += label("(default)", x: x(point), y: y(0) + 32, anchor: "middle")
             }
         }
@@ -108,7 +115,7 @@ struct Plot {
         // The lines are side by side, so that equal values do not hide each other.
         let shift = (Double(index) - Double(series.labels.count - 1) / 2) * 7
         let points = horizontal.labels.indices.compactMap { point in
-            values[point * series.labels.count + index].map { (x: x(point) + shift, estimate: $0) }
+            values.dropFirst(point * series.labels.count + index).first?.map { (x: x(point) + shift, estimate: $0) }
         }
         let bars = points.map { x, estimate in
             rule(

@@ -69,7 +69,7 @@ extension FaultSchedule {
         var random = Randomness(seed: seed, purpose: .test)
         options.persistence = .aofAlways
         options.clients = max(options.clients, 3)
-        fenceAll()
+        options.fencedClients = options.clients
         options.resources = 1
         options.hold = min(options.hold, options.ttl / 2)
         options.think = SimulationOptions.milliseconds(20)

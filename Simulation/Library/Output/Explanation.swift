@@ -12,11 +12,18 @@ package enum Explanation {
             options.jobClients == options.clients ? options.quarantineTimes(of: 0).job.count : options.quarantine
         let switches = [("clock watch", options.watchesClocks), ("fencing", options.fencedClients > 0)]
             .map { "\($0) \($1 ? "on" : "off")" }
+        let lock =
+            switch options.lock {
+            case .library:
+                "quarantine \(options.toleratesAmnesia ? Format.length(quarantine) : "off"), "
+                    + switches.joined(separator: ", ")
+            case .textbook: "textbook Redlock"
+            case .adapter: "the library behind --client"
+            }
         return [
             "Deployment: \(Format.count(options.nodes, "node")) (\(stores.joined(separator: ", "))), "
                 + "\(Format.count(options.clients, "client")), round trip \(Format.length(3 * options.delay + options.jitter))",
-            "Lock:       TTL \(Format.length(options.ttl)), quarantine \(options.toleratesAmnesia ? Format.length(quarantine) : "off"), "
-                + switches.joined(separator: ", "),
+            "Lock:       TTL \(Format.length(options.ttl)), \(lock)",
             "Workload:   \(workload(options)); seed \(schedule.seed)",
         ] + Mutant.all.filter { $0.name == schedule.mutant }.map { "Mutant:     \($0.name): \($0.summary)" }
     }

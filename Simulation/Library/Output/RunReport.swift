@@ -33,9 +33,11 @@ package struct RunReport: Sendable {
             ),
             (measured.requests == 0, "no client made a request"),
         ].filter(\.0).map(\.1)
-        return findings.isEmpty
-            ? "No second holder, no lost lock and no failed request"
-            : findings.joined(separator: "; ").capitalizedFirst
+        let hasSurvived = holder != "holder" && measured.lostLocks == 0 && !measured.latencies.isEmpty
+        let parts =
+            (findings.isEmpty ? ["no second holder, no lost lock and no failed request"] : findings)
+            + (hasSurvived ? ["the \(holder) survived"] : [])
+        return parts.joined(separator: "; ").capitalizedFirst
     }
 
     private var outage: String {
@@ -84,6 +86,11 @@ package struct RunReport: Sendable {
 
     /// A bug, or outside the guarantee, and why.
     package var verdict: String {
+        guard schedule.options.lock == .library else {
+            return outcome.verdict == .held
+                ? "Safe in this run: no second holder, and no stale write."
+                : "Not safe in this run. Whether this lock promises more is for its documentation to say."
+        }
         guard let violation = outcome.headline else {
             return "Within the guarantee: the lock never had a second holder."
         }

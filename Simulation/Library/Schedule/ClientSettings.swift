@@ -1,5 +1,3 @@
-internal import RedlockJSON
-
 /// The configuration of one client, as far as it differs from the run's.
 ///
 /// The run's TTL, node timeout and fallback delay are the longest of all clients, because bounds are computed from
@@ -50,40 +48,5 @@ extension SimulationOptions {
         options.driftPartsPerMillion = drift(of: client)
         options.clientSettings = []
         return options
-    }
-}
-
-// MARK: - JSON
-
-extension ClientSettings {
-    var json: JSON {
-        func time(_ nanoseconds: Int64?) -> JSON? { nanoseconds.map { .number($0 / 1_000) } }
-        return .record([
-            "ttl_us": time(ttl), "node_timeout_us": time(nodeTimeout), "fallback_delay_us": time(fallbackDelay),
-            "quarantine_us": time(quarantine), "drift_ppm": driftPartsPerMillion.map { .number($0) },
-        ])
-    }
-
-    /// - Parameter simulation: The limits for the client's numbers.
-    init(json: JSON, simulation: SimulationOptions) throws(ScheduleError) {
-        let record = try JSONRecord(
-            json, subject: "a client's settings",
-            keys: [
-                "ttl_us", "node_timeout_us", "fallback_delay_us", "quarantine_us", "drift_ppm",
-            ])
-        func time(_ key: String, _ least: Int64, atMost most: Int64) throws(ScheduleError) -> Int64? {
-            guard let time = try record.optionalTime(key) else { return nil }
-            guard time >= least, time <= most else {
-                throw ScheduleError(
-                    "\"\(key)\" of a client is \(time / 1_000); it must be from \(least / 1_000) to \(most / 1_000)")
-            }
-            return time
-        }
-        let millisecond = SimulationOptions.milliseconds(1)
-        ttl = try time("ttl_us", 3 * millisecond, atMost: simulation.ttl)
-        nodeTimeout = try time("node_timeout_us", millisecond, atMost: simulation.nodeTimeout)
-        fallbackDelay = try time("fallback_delay_us", millisecond, atMost: simulation.fallbackDelay)
-        quarantine = try time("quarantine_us", 1_000 * millisecond, atMost: ScheduleError.longest * 1_000)
-        driftPartsPerMillion = try record.optionalNumber("drift_ppm", in: 0...500_000)
     }
 }

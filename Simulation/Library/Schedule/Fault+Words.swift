@@ -1,7 +1,7 @@
 extension Fault {
     /// The fault as a label, without its time: `node 2 killed for 3 s`.
     package var sentence: String {
-        let clients = Self.list("client", indices: clients)
+        let clients = awaitsHolder ? "the holder" : Self.list("client", indices: clients)
         let nodes = Self.list("node", indices: nodes)
         let who = kind.target == .client ? clients : nodes
         let time = duration == Load.forever ? "the rest of the run" : Format.length(duration)

@@ -147,6 +147,9 @@ package struct Fault: Hashable, Sendable {
         return fault
     }
 
+    /// Whether the fault is for the client that holds a lock when it begins, and that client is not known yet.
+    package var awaitsHolder: Bool { kind.target != .node && clients.isEmpty }
+
     package var end: Int64 { at + duration }
 }
 
@@ -204,14 +207,6 @@ extension Fault.Kind {
         case .nodeEvict, .clientBreak: .resource
         case .nodeBadCounter: .fencingCounter
         default: nil
-        }
-    }
-
-    /// Whether the fault uses `text`.
-    var hasText: Bool {
-        switch self {
-        case .nodeErrors, .nodeSettings, .nodeMemory, .nodeHandshake: true
-        default: false
         }
     }
 

@@ -50,6 +50,12 @@ package struct FaultSchedule: Hashable, Sendable {
         }
     }
 
+    /// A node syncs its log, or takes a snapshot, at this time and at every whole period before and after it.
+    package func syncPhase(ofNode node: Int) -> Int64 {
+        var random = Randomness(seed: seed, purpose: .node, index: node, epoch: -1)
+        return options.alignsSyncs ? 0 : -random.below(SettingValue.longestTime)
+    }
+
     /// The end of the last fault, which may be later than `healAt`.
     package var lastFaultEnd: Int64 {
         faults.reduce(0) { max($0, $1.end) }

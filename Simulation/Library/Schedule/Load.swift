@@ -1,5 +1,3 @@
-internal import RedlockJSON
-
 /// The workload that a user has described. Simulated clients and real ones follow the same.
 ///
 /// Requests arrive on time whether or not earlier ones were answered, so an outage fails as many as it would in a service. A holder
@@ -12,13 +10,13 @@ package struct Load: Hashable, Sendable {
     }
 
     /// Longer than any run.
-    static let forever = ScheduleError.longest * 1_000
+    static let forever = 7 * SettingValue.longestTime
     static let longestStep = 100 * Format.millisecond
     private static let firstJob = 100 * Format.millisecond
 
     package let kind: Kind
     /// The mean time between two requests; nil if each client asks again after its last one has ended.
-    let interval: Int64?
+    package let interval: Int64?
     /// The time under the lock is drawn from this range.
     package let work: ClosedRange<Int64>
     package let wait: Int64
@@ -76,29 +74,5 @@ package struct Arrivals: Sendable {
     package mutating func next(at now: Int64, using random: inout Randomness) -> Arrival? {
         guard planned.isEmpty, repeats else { return planned.popFirst() }
         return Arrival(at: now + Format.second + random.below(Format.second / 2), resource: 0)
-    }
-}
-
-// MARK: - JSON
-
-extension Load {
-    var json: JSON {
-        .record([
-            "kind": .string(kind.rawValue), "interval_us": interval.map { .number($0 / 1_000) },
-            "work_us": .number(work.lowerBound / 1_000), "longest_work_us": .number(work.upperBound / 1_000),
-            "wait_us": .number(wait / 1_000), "end_us": .number(end / 1_000),
-        ])
-    }
-
-    init(json: JSON) throws(ScheduleError) {
-        let record = try JSONRecord(
-            json, subject: "the load", keys: ["kind", "interval_us", "work_us", "longest_work_us", "wait_us", "end_us"])
-        kind = try record.word("kind", subject: "workload")
-        let least = try record.time("work_us")
-        work = try least...record.number("longest_work_us", in: least / 1_000...ScheduleError.longest) * 1_000
-        wait = try record.time("wait_us")
-        end = try record.time("end_us")
-        let shortest = max(1, end / 1_000 / Self.requestLimit)
-        interval = try record.optionalNumber("interval_us", in: shortest...ScheduleError.longest).map { $0 * 1_000 }
     }
 }

@@ -1,5 +1,4 @@
 import RedlockCore
-internal import RedlockJSON
 
 /// A change of the list of nodes while the clients run: from the old list to both, and from both to the new one.
 ///
@@ -102,33 +101,5 @@ extension FaultSchedule {
         options.rollout!.newAt[0] = last
         healAt = max(healAt, last + options.ttl)
         endAt = healAt + options.livenessBound
-    }
-}
-
-// MARK: - JSON
-
-extension Rollout {
-    var json: JSON {
-        func list(_ nodes: [Int]) -> JSON { .array(nodes.map { JSON($0) }) }
-        func times(_ times: [Int64]) -> JSON { .array(times.map { .number($0 / 1_000) }) }
-        return .record([
-            "old": list(old), "new": list(new), "both_at_us": times(bothAt), "new_at_us": times(newAt),
-        ])
-    }
-
-    init(json: JSON, simulation: SimulationOptions) throws(ScheduleError) {
-        let record = try JSONRecord(json, subject: "a rollout", keys: ["old", "new", "both_at_us", "new_at_us"])
-        old = try record.indices("old", of: "node", below: simulation.nodes)
-        new = try record.indices("new", of: "node", below: simulation.nodes)
-        func times(_ key: String) throws(ScheduleError) -> [Int64] {
-            let times = try record.numbers(key, in: 0...ScheduleError.longest, atMost: simulation.clients)
-            guard times.count == simulation.clients else {
-                throw ScheduleError(
-                    "\"\(key)\" has \(times.count) times; each of the \(simulation.clients) clients needs one")
-            }
-            return times.map { $0 * 1_000 }
-        }
-        bothAt = try times("both_at_us")
-        newAt = try times("new_at_us")
     }
 }

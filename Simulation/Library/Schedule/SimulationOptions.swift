@@ -1,9 +1,8 @@
 import RedlockCore
-internal import RedlockJSON
 
 /// The parameters of a run: everything about a run except the faults and the random numbers.
 ///
-/// The settings of the lock default to the library's. Times are in nanoseconds here, and in whole microseconds in JSON.
+/// The settings of the lock default to the library's. Times are in nanoseconds .
 package struct SimulationOptions: Hashable, Sendable {
     /// How a node persists its keys over a restart.
     package enum Persistence: String, Hashable, Sendable, CaseIterable {
@@ -15,6 +14,17 @@ package struct SimulationOptions: Hashable, Sendable {
         package var keepsLog: Bool { self == .aofAlways || self == .aofEverySecond }
     }
 
+    /// Whose code the clients run.
+    package enum Lock: String, Hashable, Sendable, CaseIterable {
+        case library = "swift-redlock"
+        case textbook
+        /// The program of `live --client`.
+        case adapter
+
+        package static let allCases: [Lock] = [.library, .textbook]
+    }
+
+    package var lock = Lock.library
     package var nodes = 5
     package var clients = 3
     /// The number of tasks in each client's process that lock and unlock.
@@ -32,6 +42,8 @@ package struct SimulationOptions: Hashable, Sendable {
     package var persistence = Persistence.aofAlways
     /// The time between two snapshots of a node with `rdb`.
     package var snapshotPeriod = milliseconds(5_000)
+    /// Whether all nodes sync and take snapshots at whole multiples of their period. Otherwise each has a random phase.
+    package var alignsSyncs = false
 
     package var ttl = milliseconds(30_000)
     package var nodeTimeout = milliseconds(500)
@@ -141,6 +153,9 @@ package struct SimulationOptions: Hashable, Sendable {
         retryJitter = Self.milliseconds(50)
         recovery = coveringQuarantine
     }
+
+    /// Whether it is a script with the times of ``shortenTimes(ttl:)``, which a real machine must stretch.
+    package var hasShortTimeouts: Bool { scripted && retryJitter < Self().retryJitter }
 
     package var quorum: Int { nodes / 2 + 1 }
     package var workers: Int { clients * workersPerClient }

@@ -22,9 +22,13 @@ struct LiveCommandTests {
         "live scenarios end as simulated: tolerated faults keep the lock, a broken assumption breaks it",
         .slow("seven scenarios on real servers, in real time"))
     func scenarios() async throws {
-        let outcome = try await Self.run(
-            "scenario run happy-path crash-aof crash-amnesia clock-jump-forward power-loss-always flushall-one out-of-memory --live --jobs 3"
-        )
+        let names = [
+            "happy-path", "crash-aof", "crash-amnesia", "clock-jump-forward", "power-loss-always", "flushall-one",
+            "out-of-memory",
+        ]
+        let outcome = try await onOwnThread {
+            try ChildProcess.run([Workplace.program, "live", "--jobs", "3"] + names.map(Scenario.path))
+        }
         #expect(outcome.status == .exited(0), "\(outcome.text)")
     }
 
@@ -73,9 +77,8 @@ struct LiveCommandTests {
         "invalid arguments print one line, and start nothing",
         arguments: [
             "live --profile calm", "live --duration never", "live --clients 0", "live --clients 65",
-            "live --scenario nonsense", "live --scenario happy-path --profile chaos", "live --schedule /nowhere.json",
-            "live --scenario list-switched-at-once", "live --stretch 0", "live too much",
-            "scenario run happy-path --times 2", "scenario run nonsense --live", "scenario run --live",
+            "live nonsense", "live failover --profile chaos", "live --stretch 2", "live failover --stretch 0",
+            "live too much", "live --times 2",
         ])
     func badInput(line: String) async throws {
         let folder = try TemporaryFolder()
@@ -88,7 +91,7 @@ struct LiveCommandTests {
         let folder = try TemporaryFolder()
         for environment in ["PATH=/nowhere", "REDLOCK_CLOCK_SHIM=/nowhere", "TMPDIR=/nowhere"] {
             let outcome = try await Self.run(
-                "live --scenario clock-jump-forward", environment: ["TMPDIR=\(folder.path)", environment])
+                "live kleppmann-clock-jump", environment: ["TMPDIR=\(folder.path)", environment])
             #expect(outcome.status == .exited(64), "\(environment)")
             #expect(folder.names.isEmpty, "\(environment)")
         }

@@ -45,20 +45,4 @@ struct ObstacleTests {
         #expect(schedule.obstacle != nil)
     }
 
-    @Test("each client is configured with its own settings")
-    func settings() {
-        var options = SimulationOptions()
-        options.clients = 2
-        options.clientSettings = [ClientSettings()]
-        options.clientSettings[0].ttl = SimulationOptions.milliseconds(500)
-        options.clientSettings[0].quarantine = SimulationOptions.milliseconds(700)
-        options.clientSettings[0].driftPartsPerMillion = 20_000
-        let own = ClientConfiguration(options, client: 0)
-        #expect(own.quarantine == SimulationOptions.milliseconds(700))
-        #expect(own.driftPartsPerMillion == 20_000)
-        #expect(ClientConfiguration(json: own.json) == own)
-        #expect(options.asSeen(by: 0).ttl == SimulationOptions.milliseconds(500))
-        let other = ClientConfiguration(options, client: 1)
-        #expect(other.quarantine == options.quarantine)
-    }
 }

@@ -1,6 +1,7 @@
 #if PostgreSQL && MySQL && Etcd
 import RedlockHost
 import RedlockTestSupport
+import RedlockSimulation
 import Testing
 
 /// Live runs on real servers of other stores, which are killed and paused. On a machine that is too busy, a run is inconclusive.
@@ -20,7 +21,7 @@ struct StoreLiveTests {
     @Test("runs the scenario of a mixed quorum as the simulator does")
     func scenario() async throws {
         let outcome = try await onOwnThread {
-            try ChildProcess.run([Workplace.program, "scenario", "run", "mixed-quorum", "--live"])
+            try ChildProcess.run([Workplace.program, "live", Scenario.path(of: "mixed-quorum"), "--times", "1"])
         }
         #expect(outcome.status == .exited(0), "\(outcome.text)")
     }

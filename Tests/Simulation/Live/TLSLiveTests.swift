@@ -1,4 +1,5 @@
 import RedlockHost
+import RedlockSimulation
 import RedlockTestSupport
 import Testing
 
@@ -9,7 +10,7 @@ struct TLSLiveTests {
     @Test("live scenarios end by TLS as they do without", .slow("three scenarios in real time"))
     func scenarios() async throws {
         let status = try await onOwnThread {
-            let words = ["scenario", "run", "happy-path", "majority-partition", "crash-amnesia", "--live", "--tls"]
+            let words = ["live", "--tls"] + ["happy-path", "majority-partition", "crash-amnesia"].map(Scenario.path)
             return try ChildProcess([Workplace.program] + words).wait()
         }
         #expect(status == .exited(0))
@@ -18,7 +19,7 @@ struct TLSLiveTests {
     @Test("a build without TLS says so")
     func missing() async throws {
         let outcome = try await onOwnThread {
-            try ChildProcess.run([Workplace.program, "live", "--tls", "--scenario", "happy-path"])
+            try ChildProcess.run([Workplace.program, "live", "--tls", "failover"])
         }
         #expect(outcome.status != .exited(0) && outcome.text.contains("no TLS"))
     }

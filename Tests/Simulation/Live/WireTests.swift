@@ -1,4 +1,5 @@
 import Redlock
+import RedlockCore
 import RedlockJSON
 import RedlockServers
 import RedlockSimulation
@@ -31,7 +32,9 @@ struct WireTests {
     func longestReservation() async throws {
         let cluster = try await onOwnThread { try LocalCluster(nodes: 1) }
         let node = cluster.nodes[0]
-        var configuration = ClientConfiguration(.soak, client: 0).redlock
+        var soak = FaultSchedule(seed: 1)
+        soak.options = .soak
+        var configuration = Redlock.Configuration(soak, client: 0)
         configuration.quarantine = .off
         let redlock = try Redlock(nodes: cluster.urls, configuration: configuration)
         #expect(node.command("SET", "r", Self.token, "PX", "600000") == .status("OK"))
@@ -53,8 +56,8 @@ struct WireTests {
     @Test("the sniffer reads commands, however they are split", arguments: [1, 2, 7, 1_000])
     func sniffer(size: Int) {
         let commands = [
-            ["PING"], ["SET", "redlock-live:3", Self.token, "NX", "PX", "100"],
-            ["EVALSHA", Self.digest, "1", "redlock-live:3", Self.token], ["GET", ""],
+            ["PING"], ["SET", "redlock:live:3", Self.token, "NX", "PX", "100"],
+            ["EVALSHA", Self.digest, "1", "redlock:live:3", Self.token], ["GET", ""],
         ]
         let bytes = commands.flatMap(Self.wire)
         var sniffer = CommandSniffer()
@@ -92,14 +95,14 @@ struct WireTests {
         func find(_ words: [String]) -> WireOwnerID.Match? {
             WireOwnerID.find(in: words.map { Array($0.utf8) }, resources: resources)
         }
-        let found = try #require(find(["EVALSHA", Self.digest, "1", "redlock-live:3", Self.token]))
+        let found = try #require(find(["EVALSHA", Self.digest, "1", "redlock:live:3", Self.token]))
         #expect(found.ownerID == Self.token)
         #expect(found.resource == 3)
         #expect(found.isRelease, "nothing follows the token")
-        #expect(find(["SET", "redlock-live:3", Self.token, "NX", "PX", "100"])?.isRelease == false)
-        #expect(find(["EVALSHA", Self.digest, "1", "redlock-live:3", Self.token, "100"])?.isRelease == false)
+        #expect(find(["SET", "redlock:live:3", Self.token, "NX", "PX", "100"])?.isRelease == false)
+        #expect(find(["EVALSHA", Self.digest, "1", "redlock:live:3", Self.token, "100"])?.isRelease == false)
         #expect(find(["EVALSHA", Self.digest, "1", "other", Self.token]) == nil)
-        #expect(find(["GET", "redlock-live:3"]) == nil)
+        #expect(find(["GET", "redlock:live:3"]) == nil)
     }
 
     @Test("reports and orders are unchanged by a round trip through a pipe")
@@ -122,25 +125,21 @@ struct WireTests {
         for line in ["", "acquire 1", "work 1", "extend a b", "dance"] { #expect(ClientOrder(line: line) == nil) }
     }
 
-    @Test("a client's configuration is complete, and unchanged by a round trip through JSON")
-    func configuration() {
-        var options = SimulationOptions()
-        options.nodeTimeout = 70_000_000
-        options.lossMargin = 20_000_000
-        options.fencedClients = 2
-        let configuration = ClientConfiguration(options, client: 1)
-        #expect(configuration.redlock.fencing)
-        #expect(!ClientConfiguration(options, client: 2).redlock.fencing)
-        #expect(ClientConfiguration(json: configuration.json) == configuration)
-        #expect(configuration.redlock.nodeTimeout == .milliseconds(70))
-        #expect(configuration.redlock.lossMargin == .milliseconds(20))
-        #expect(configuration.redlock.driftFactor == 0.01)
-        #expect(ClientConfiguration(json: .record([:])) == nil)
+    @Test("each client is configured with the run's settings and its own")
+    func configuration() throws {
+        let schedule = try RunDescription(
+            text:
+                "workload script\nnode-timeout 70ms\nloss-margin 20ms\nfenced-clients 1\nclient-settings quarantine=7s,drift-factor=2%"
+        ).schedule()
+        let clients = [0, 1].map { Redlock.Configuration(schedule, client: $0) }
+        #expect(clients.map(\.fencing) == [true, false] && clients.map(\.driftFactor) == [0.02, 0.01])
+        #expect(clients.map(\.automaticQuarantine.request) == [.seconds(7), .seconds(3)])
+        #expect(clients.allSatisfy { $0.nodeTimeout == .milliseconds(70) && $0.lossMargin == .milliseconds(20) })
     }
 
     @Test("a schedule is stretched as a whole; times within a round trip scale with the delays")
     func stretching() throws {
-        let scenario = try #require(Scenario.named("gc-pause-during-acquire"))
+        let scenario = try Scenario(named: "gc-pause-during-acquire")
         let live = scenario.live(stretch: 3)
         #expect(live.options.ttl == 3 * scenario.schedule.options.ttl)
         let ask = try #require(live.script.first)
@@ -148,7 +147,7 @@ struct WireTests {
         #expect(ask.at == SimulationOptions.milliseconds(300))
         #expect(pause.at > ask.at && pause.at < ask.at + 2 * live.options.delay)
         // Logs are synced every real second, so this TTL is not stretched.
-        #expect(try #require(Scenario.named("power-loss-everysec")).live(stretch: 3).options.ttl == 2_000_000_000)
+        #expect(try Scenario(named: "power-loss-everysec").live(stretch: 3).options.ttl == 2_000_000_000)
     }
 
     @Test("a soak has faults throughout, and the same faults for the same seed")

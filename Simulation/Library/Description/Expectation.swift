@@ -1,0 +1,79 @@
+import RedlockCommandSupport
+
+/// An `expect` line: something that must be true of a run's outcome.
+package struct Expectation: Sendable {
+    private enum Claim {
+        case verdict(Verdict)
+        /// One of these checks fails, and not because of a bug.
+        case failure([Oracle])
+        case bug(Oracle)
+        case broken(Assumption)
+        case grants(Int)
+        case losses(Int)
+        case reaches(Mark)
+    }
+
+    static let option = Option(
+        "expect", value: .text("RESULT"), help: "exit with 0 if the run has this result, else 1; repeatable")
+
+    static let manual = """
+        What to expect of a run:
+          --expect held                 no check fails; or outside-guarantee
+          --expect overlap              this check fails; or stale-write
+          --expect 'grants 2'           so many locks are granted; or `losses N`
+        """
+
+    let text: String
+    private let claim: Claim
+
+    init(_ text: String) throws {
+        self.text = text
+        let word = text.prefix { $0 != " " }
+        let value = SettingValue(name: "--expect \(word)", text: String(text.dropFirst(word.count + 1)))
+        switch word {
+        case "held", "outside-guarantee": claim = .verdict(try SettingValue(name: "--expect", text: text).choice())
+        case "bug": claim = .bug(try value.choice())
+        case "broken": claim = .broken(try value.choice())
+        case "grants": claim = .grants(try value.integer(in: 0...1_000_000))
+        case "losses": claim = .losses(try value.integer(in: 0...1_000_000))
+        case "reaches":
+            guard let mark = Mark.allCases.first(where: { "\($0)" == value.text }) else {
+                throw value.error(expected: Mark.allCases.map { "\($0)" }.alternatives)
+            }
+            claim = .reaches(mark)
+        default:
+            let whole = SettingValue(name: "--expect", text: text)
+            guard let oracles: [Oracle] = try? whole.parts(separatedBy: " or ").map({ try $0.choice() }) else {
+                throw whole.error(expected: "held, outside-guarantee, overlap, stale-write, `grants N` or `losses N`")
+            }
+            claim = .failure(oracles)
+        }
+    }
+
+    /// The situation that the run must reach; nil for any other expectation.
+    package var mark: Mark? { if case .reaches(let mark) = claim { mark } else { nil } }
+
+    fileprivate func isMet(by outcome: Outcome) -> Bool {
+        switch claim {
+        case .bug(let oracle): outcome.violations.contains { $0.isBug && $0.oracle == oracle }
+        case .verdict(let verdict): outcome.verdict == verdict
+        case .failure(let oracles): outcome.violations.contains { oracles.contains($0.oracle) }
+        case .broken(let assumption): outcome.violations.contains { $0.excuse?.assumption == assumption }
+        case .grants(let count): outcome.grants == count
+        case .losses(let count): outcome.losses == count
+        case .reaches(let mark): outcome.marks.contains(mark)
+        }
+    }
+
+    fileprivate var isOfBug: Bool { if case .bug = claim { true } else { false } }
+}
+
+extension [Expectation] {
+    /// How an outcome differs from these; empty if it does not. A bug is a difference unless it is expected.
+    package func differences(in outcome: Outcome) -> [String] {
+        var missed = filter { !$0.isMet(by: outcome) }.map(\.text)
+        if outcome.verdict == .violated, !contains(where: \.isOfBug) { missed.append("no bug") }
+        let failure = outcome.worst.map { "\($0.oracle.rawValue): \($0.message)" } ?? "no failed check"
+        return missed.map { "expected \($0); found grants \(outcome.grants), losses \(outcome.losses), and \(failure)" }
+    }
+}

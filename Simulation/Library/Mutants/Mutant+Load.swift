@@ -1,0 +1,40 @@
+extension Mutant {
+    static var loadMutants: [Mutant] {
+        var fromDecision = Mutant(
+            "timeout-from-decision", summary: "a node timeout counts from the decision, and not from the write",
+            killedBy: [.load])
+        fromDecision.ignoresLateWrites = true
+        fromDecision.workload = { $0.become(PackageResources.slow_turns_sim) }
+        return [
+            fromDecision,
+            patched(
+                "no-in-flight-limit", summary: "every command is sent at once, however many wait for the nodes",
+                killedBy: [.load],
+                workload: { $0.become(PackageResources.burst_sim) }),
+            patched(
+                "no-spreading", summary: "leases that were acquired together extend together", killedBy: [.load],
+                workload: { $0.become(PackageResources.many_leases_sim) }),
+            patched(
+                "acquires-first", summary: "extensions wait behind acquires", killedBy: [.load],
+                workload: { $0.become(PackageResources.extension_in_burst_sim) }),
+            patched(
+                "extensions-first", summary: "acquires wait behind all extensions, also those that have time",
+                killedBy: [.load],
+                workload: { $0.become(PackageResources.acquires_beside_leases_sim) }),
+            patched(
+                "extensions-never-urgent", summary: "extensions take turns with acquires until their leases are lost",
+                killedBy: [.load], workload: { $0.become(PackageResources.urgent_extensions_sim) }),
+        ]
+    }
+}
+
+extension FaultSchedule {
+    /// Replaces the run with that of a scenario, and keeps the seed.
+    fileprivate mutating func become(_ file: [UInt8]) {
+        guard var schedule = try? RunDescription(text: String(decoding: file, as: UTF8.self)).schedule() else {
+            preconditionFailure("the tests run every scenario")
+        }
+        schedule.seed = seed
+        self = schedule
+    }
+}

@@ -1,0 +1,131 @@
+import RedlockCore
+
+/// One lock by "The Redlock Algorithm" on the page "Distributed Locks with Redis" of the Redis documentation. The numbers are its steps.
+///
+/// It shares no decision with the library. Where the page leaves a choice, it retries within 200 ms, renews after a third of the TTL,
+/// and gives up a lease when it expires or when too many nodes say that the key is gone.
+struct TextbookLock {
+    enum Action {
+        /// Send this to all nodes, and pass their votes to ``count(_:in:at:)`` with the current ``round``.
+        case broadcast(Verb)
+        case tell(CallerAnswer)
+    }
+
+    private enum Phase {
+        case waiting, acquiring, holding, extending, lost, over
+    }
+
+    private static let longestRetryDelay = Nanoseconds.milliseconds(200)
+
+    let id: LockID
+    let request: AcquireRequest
+    private let nodes: Int
+    private let nodeTimeout: Nanoseconds
+    private let drift: Nanoseconds
+    private var random: any RandomNumberGenerator
+    private var phase = Phase.waiting
+    private var start = Instant.distantPast
+    private var votes: [Vote] = []
+    private var validUntil = Instant.distantPast
+    /// The random value of the key.
+    private(set) var value = OwnerID.anonymous
+    private(set) var round = 0
+    /// When ``wake(at:)`` is due.
+    private(set) var deadline = Instant.distantPast
+
+    init(_ id: LockID, request: AcquireRequest, nodes: Int, options: SimulationOptions, seed: UInt64) {
+        self.id = id
+        self.request = request
+        self.nodes = nodes
+        nodeTimeout = Nanoseconds(options.nodeTimeout)
+        drift = request.ttl / 1_000_000 * options.driftPartsPerMillion + .milliseconds(2)
+        random = Randomness(seed: seed, purpose: .engine)
+    }
+
+    var isOver: Bool { phase == .over }
+    private var hasMajority: Bool { votes.count { $0 == .granted } > nodes / 2 }
+    private var isOutvoted: Bool { nodes - votes.count { $0 != .granted && !$0.isFailure } <= nodes / 2 }
+
+    mutating func wake(at now: Instant) -> [Action] {
+        switch phase {
+        case .waiting:
+            // 1 and 2: note the time, and send SET NX PX with the same random value to all nodes.
+            value = OwnerID(using: &random)
+            return begin(.acquiring, with: .acquire(milliseconds: request.ttl.millisecondsRoundedUp), at: now)
+        case .acquiring: return endAttempt(at: now)
+        case .holding: return now < validUntil ? extend(at: now) : lose(.expired)
+        case .extending: return endExtension(at: now)
+        case .lost, .over: return []
+        }
+    }
+
+    mutating func count(_ vote: Vote, in round: Int, at now: Instant) -> [Action] {
+        guard round == self.round, phase == .acquiring || phase == .extending else { return [] }
+        votes.append(vote)
+        return hasMajority || votes.count == nodes ? wake(at: now) : []
+    }
+
+    private mutating func endAttempt(at now: Instant) -> [Action] {
+        // 3 and 4: the lock needs a majority, and is valid for the TTL less the time that has passed and the drift.
+        validUntil = start + request.ttl - drift
+        if hasMajority, now < validUntil {
+            hold()
+            return [
+                .tell(.granted(id, Grant(validUntil: validUntil, attempts: round, tally: Tally(nodes: nodes)), value))
+            ]
+        }
+        // 5: unlock all nodes, and retry after a random delay.
+        guard now < request.deadline else {
+            let isTaken = !hasMajority && votes.count { !$0.isFailure } > nodes / 2
+            return giveUp(isTaken ? .heldByAnother : .unavailable)
+        }
+        phase = .waiting
+        deadline = now + Nanoseconds(Int64.random(in: 1...Self.longestRetryDelay.count, using: &random))
+        return [.broadcast(.release())]
+    }
+
+    /// "Extending the lock": a script renews the key where it still has our value.
+    mutating func extend(at now: Instant) -> [Action] {
+        phase == .holding
+            ? begin(.extending, with: .extend(milliseconds: request.ttl.millisecondsRoundedUp), at: now) : []
+    }
+
+    private mutating func endExtension(at now: Instant) -> [Action] {
+        guard now < validUntil else { return lose(.expired) }
+        guard !isOutvoted else { return lose(.taken) }
+        if hasMajority { validUntil = start + request.ttl - drift }
+        hold()
+        return hasMajority ? [.tell(.extended(id, validUntil: validUntil, callers: []))] : []
+    }
+
+    /// "Releasing the lock": a script deletes the key on all nodes, where it has our value.
+    mutating func release() -> [Action] {
+        phase = .over
+        return [.broadcast(.release()), .tell(.released(id))]
+    }
+
+    mutating func giveUp(_ reason: Refusal.Reason) -> [Action] {
+        phase = .over
+        return [.broadcast(.release()), .tell(.refused(id, Refusal(reason: reason, attempts: round, votes: [])))]
+    }
+
+    private mutating func begin(_ next: Phase, with verb: Verb, at now: Instant) -> [Action] {
+        phase = next
+        round += 1
+        start = now
+        votes = []
+        deadline = now + nodeTimeout
+        return [.broadcast(verb)]
+    }
+
+    private mutating func hold() {
+        phase = .holding
+        deadline = request.autoRenew ? min(start + request.ttl / 3, validUntil) : validUntil
+    }
+
+    private mutating func lose(_ reason: Loss.Reason) -> [Action] {
+        phase = .lost
+        deadline = .distantFuture
+        return [.tell(.lost(id, Loss(reason, validUntil: validUntil)))]
+    }
+}

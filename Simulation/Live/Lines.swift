@@ -1,0 +1,17 @@
+internal import RedlockPlatform
+
+/// Reads a descriptor to its end, and blocks for that long. A line of more than `limit` bytes is passed on in parts.
+func forEachLine(of descriptor: Int32, atMost limit: Int = .max, _ body: (String) -> Void) {
+    var unread: [UInt8] = []
+    var buffer = [UInt8](repeating: 0, count: 65_536)
+    while true {
+        let count = unsafe read(descriptor, &buffer, buffer.count)
+        if count < 0, errno == EINTR { continue }
+        guard count > 0 else { return }
+        unread += buffer[..<count]
+        while let end = unread.firstIndex(of: UInt8(ascii: "\n")) ?? (unread.count > limit ? limit : nil) {
+            body(String(decoding: unread[..<end], as: UTF8.self))
+            unread.removeFirst(end + 1)
+        }
+    }
+}

@@ -1,0 +1,48 @@
+import RedlockHost
+import RedlockJSON
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@Suite("Another library's lock, behind an adapter", .timeLimit(.minutes(5)))
+struct AdapterLiveTests {
+    /// The plain lock on one server, without renewal.
+    private static let adapter = #"""
+        while read -r line; do
+            id=$(echo "$line" | sed -n 's/.*"id": *\([0-9]*\).*/\1/p')
+            case $line in
+            *ping*) event=pong ;;
+            *acquire*) [ "$(redis-cli -u "$REDLOCK_NODES" SET redlock:live:0 "$$.$id" NX PX 30000)" = OK ] && event=granted || event=busy ;;
+            *) continue ;;
+            esac
+            echo "{\"event\": \"$event\", \"id\": ${id:-0}}"
+        done
+        """#
+
+    @Test("is judged by what its holders did", arguments: [("flush node 1", 1), ("kill holder", 0)])
+    func result(fault: String, overlaps: Int64) async throws {
+        let simulator = try Simulator()
+        try simulator.folder.write(Self.adapter, to: "adapter")
+        let result = try await simulator.result(
+            "live --client 'sh adapter' --nodes 1 --clients 2 --at '3s \(fault)' --duration 8s --html page")
+        #expect(result.count("overlaps") == overlaps && result.count("lost_locks") == 1 - overlaps)
+        #expect(result["verdict"] != "violated")
+        #expect(simulator.folder.text(of: "page")?.contains("key of client") == true)
+    }
+
+    @Test(
+        "that breaks the protocol gets an error, and leaves no process",
+        arguments: [
+            ("exit 3", "has exited"), ("sleep 600", "no ping"), ("echo hello; wait", "printed 'hello'"),
+            ("cat /dev/zero", "JSON object"),
+            (#"echo '{"event": "granted", "id": 9}'; wait"#, "the number of an acquire"),
+        ])
+    func broken(script: String, message: String) async throws {
+        let simulator = try Simulator()
+        try simulator.folder.write("sleep 600 >/dev/null & echo $! >child\n\(script)", to: "adapter")
+        let outcome = try await simulator("live --client 'sh adapter' --nodes 1 --clients 1 --duration 1s")
+        #expect(outcome.status == .exited(64) && outcome.text.contains(message), "\(outcome.text)")
+        let child = try #require(simulator.folder.text(of: "child")).filter(\.isNumber)
+        try await eventually("its child has ended") { Folder.text(of: "/proc/\(child)/cmdline")?.isEmpty != false }
+    }
+}

@@ -1,0 +1,49 @@
+#!/usr/bin/env python3
+"""The Redlock of pottery: redlock-sim live --client ./pottery-redlock.py"""
+import contextlib, json, logging, os, sys, threading
+from pottery import ExtendUnlockedLock, PrimitiveError, QuorumIsImpossible, Redlock
+from redis import Redis
+
+logging.disable()
+servers = {Redis.from_url(url, socket_timeout=0.5) for url in os.environ["REDLOCK_NODES"].split(",")}
+released = {}
+
+
+def say(event, **fields):
+    # One write for each line, so that the lines of two threads do not mix.
+    os.write(1, json.dumps({"event": event, **fields}).encode() + b"\n")
+
+
+def hold(op, id, key, ttl_ms, wait_ms, renew):
+    # pottery puts "redlock:" before each key, and allows only three extensions by default.
+    lock = Redlock(key=key.removeprefix("redlock:"), masters=servers, auto_release_time=ttl_ms / 1000,
+                   num_extensions=sys.maxsize, raise_on_redis_errors=True)
+    valid_ms = ttl_ms * 99 // 100
+    try:
+        if not (lock.acquire(timeout=wait_ms / 1000) if wait_ms else lock.acquire(blocking=False)):
+            return say("busy", id=id)
+    except QuorumIsImpossible:
+        return say("failed", id=id)
+    say("granted", id=id, valid_ms=valid_ms)
+    while not released[id].wait(ttl_ms / 3000 if renew else None):
+        try:
+            lock.extend()
+            say("renewed", id=id, valid_ms=valid_ms)
+        except ExtendUnlockedLock:
+            say("lost", id=id)
+            break
+        except QuorumIsImpossible:
+            pass  # The lease lasts until the next try.
+    with contextlib.suppress(PrimitiveError):
+        lock.release()
+
+
+for line in sys.stdin:
+    message = json.loads(line)
+    if message["op"] == "ping":
+        say("pong")
+    elif message["op"] == "acquire":
+        released[message["id"]] = threading.Event()
+        threading.Thread(target=hold, kwargs=message, daemon=True).start()
+    elif message["op"] == "release":
+        released[message["id"]].set()
