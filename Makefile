@@ -32,7 +32,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 unexport TESTS ONLY SLOW
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help api bench charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-sim sanitize sim lint model mutants uninstall
+.PHONY: help api bench budget charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-sim sanitize sim lint model mutants uninstall
 help:
 	@echo "make redlock   build the command and the simulator, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
 	@echo "make install   install both programs, with manual pages and completions, below PREFIX (/usr/local)"
@@ -48,6 +48,7 @@ help:
 	@echo "make test-compose  run tests on the containers of docker-compose.yml (needs a Docker engine)"
 	@echo "make test-debian13 build and run the tests with real servers in Debian 13, on Redis and on Valkey"
 	@echo "make bench     measure the library beside a bare client, in one run"
+	@echo "make budget    check the allocations of a lock and the memory of a lease against their limits"
 	@echo "make sanitize  the tests with threads and sockets under both sanitizers; TRAITS= adds stores"
 	@echo "make fuzz      fuzz the readers of replies, keys and arguments for two minutes"
 	@echo "make sim       the simulator: all scenarios, small runs in full, 10,000 seeds"
@@ -69,6 +70,9 @@ redlock-bench:
 
 bench: redlock-bench
 	@$(built)-bench $(BENCH_FLAGS)
+
+budget: redlock-bench
+	@.ci/budget $(built)-bench
 
 check: lint
 	@.ci/needs

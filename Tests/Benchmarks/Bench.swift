@@ -39,8 +39,8 @@ struct Bench: Sendable {
         } catch let error as NodeAddress.ParseError {
             throw BenchError(error.description)
         }
-        if options.cases != [.single], let other = site.addresses.first(where: { $0.store != .redis }) {
-            throw BenchError("\(other) runs \(other.store.name), which is measured in the case single alone")
+        if let other = site.addresses.first(where: { $0.store != .redis }) {
+            throw BenchError("\(other) runs \(other.store.name); the bench needs Redis nodes")
         }
         // The hiredis of the baseline writes to sockets without a flag against SIGPIPE.
         signal(SIGPIPE, SIG_IGN)
@@ -56,65 +56,32 @@ struct Bench: Sendable {
         var loads: [Load: [RoundResult]] = [:]
         var contended: [ContendedLock.Place: [ContendedRound]] = [:]
         var memory: [MemoryFigures] = []
-        var singles: [Single: [Figures]] = [:]
-        var kinds: [KindLoads.Load: [RoundResult]] = [:]
         for round in 1...options.rounds {
             for benchCase in options.cases {
                 try Task.checkCancellation()
                 let prefix = "round \(round) of \(options.rounds), \(benchCase.rawValue)"
                 switch benchCase {
-                case .oneNode, .healthy, .refused, .hung, .twoHung, .delay, .inMemory:
+                case .oneNode, .oneNodePlain, .oneNodeDelay, .healthy, .hung, .delay, .inMemory:
                     for (callers, result) in try await measure(benchCase, prefix, baselineFirst: round % 2 == 1) {
                         loads[Load(benchCase: benchCase, callers: callers), default: []].append(result)
-                    }
-                case .single:
-                    for (single, figures) in try await measureSingles(prefix) {
-                        singles[single, default: []].append(figures)
                     }
                 case .contended:
                     for place in ContendedLock.Place.allCases {
                         progress("\(prefix): \(options.contenders) contenders in \(place.words)")
                         contended[place, default: []].append(try await contend(place))
                     }
-                case .modes:
-                    let loads = KindLoads(nodes: site.urls, keyPrefix: site.keyPrefix, time: options.time)
-                    for (load, result) in try await loads.run(
-                        callers: callers(of: benchCase),
-                        progress: { progress("\(prefix): \($0.rawValue), \($1) callers") })
-                    {
-                        kinds[load, default: []].append(result)
-                    }
-                    guard round == 1 else { continue }
-                    report.holders = try await HolderCrowd(
-                        nodes: site.urls, keyPrefix: site.keyPrefix, time: options.time
-                    )
-                    .run(upTo: options.memoryCount) { progress("\(prefix): beside \($0) holders") }
-                case .fencing where round == 1:
-                    progress("fencing: one coordinator, then \(options.contenders) for one resource")
-                    report.fencing = try await FencingUse(
-                        nodes: site.urls, keyPrefix: site.keyPrefix, contenders: options.contenders, time: options.time
-                    ).run()
                 case .memory where round == 1:
                     progress("memory: \(options.memoryCount) leases, \(options.memoryCount) waiters")
                     memory.append(
                         try await MemoryUse(nodes: site.urls, keyPrefix: site.keyPrefix, count: options.memoryCount)
                             .run())
-                case .leases where round == 1:
-                    progress("leases: \(crowd.count) that are renewed")
-                    report.leases = try await crowd.hold(for: options.time * Crowd.holdFactor)
-                case .burst:
-                    progress("\(prefix): \(crowd.count) locks at once")
-                    report.bursts.append(try await crowd.burst())
-                case .overload where round == 1:
-                    progress("overload: requests at a fixed rate")
-                    report.overload = try await Overload(
-                        nodes: site.urls, keyPrefix: site.keyPrefix, time: options.time
-                    )
-                    .run()
+                case .reclaim:
+                    progress("\(prefix): \(options.memoryCount) leases")
+                    report.reclaims.append(try await Reclaiming.run(leases: options.memoryCount))
                 case .shards where round == 1:
                     progress("shards: a cluster beside a single server")
                     report.shards = try await ShardUse(time: options.time).run()
-                case .fencing, .memory, .leases, .overload, .shards:
+                case .memory, .shards:
                     // These figures vary less than times, and take long.
                     break
                 }
@@ -126,54 +93,9 @@ struct Bench: Sendable {
                 report.rows.append(RoundResult.row(benchCase, callers: callers, results))
             }
         }
-        report.singles = site.addresses.indices.flatMap { node in
-            options.callers.compactMap { callers in
-                singles[Single(node: node, callers: callers)].map {
-                    let address = site.addresses[node]
-                    return BenchReport.Single(
-                        node: "\(address)", store: address.store.name, callers: callers, figures: Figures(medianOf: $0))
-                }
-            }
-        }
         report.contended = ContendedLock.Place.allCases.compactMap { contended[$0].map(ContendedRound.summary) }
-        report.kinds = callers(of: .modes).flatMap { callers in
-            KindOfLoad.allCases.compactMap { kind in
-                kinds[KindLoads.Load(kind: kind, callers: callers)].map {
-                    BenchReport.Kind(
-                        kind: kind, callers: callers, figures: Figures(medianOf: $0.map(\.library)),
-                        ratios: RoundResult.ratios($0, to: { $0.baseline }))
-                }
-            }
-        }
         report.memory = memory.isEmpty ? nil : MemoryFigures(medianOf: memory)
         return report
-    }
-
-    private var crowd: Crowd { Crowd(nodes: site.urls, keyPrefix: site.keyPrefix, count: options.memoryCount) }
-
-    private struct Single: Hashable {
-        var node: Int
-        var callers: Int
-    }
-
-    /// Measures the lock on each node alone.
-    private func measureSingles(_ prefix: String) async throws -> [(Single, Figures)] {
-        var results: [(Single, Figures)] = []
-        for (node, address) in site.addresses.enumerated() {
-            results += try await withRedlock([site.urls[node]]) { redlock in
-                let load = LibraryLoad(redlock: redlock, keyPrefix: site.keyPrefix)
-                _ = try await load.run(callers: 1, for: .milliseconds(50))
-                var results: [(Single, Figures)] = []
-                for callers in options.callers {
-                    try Task.checkCancellation()
-                    progress("\(prefix): \(address), \(callers) callers")
-                    results.append(
-                        (Single(node: node, callers: callers), try await load.run(callers: callers, for: options.time)))
-                }
-                return results
-            }
-        }
-        return results
     }
 
     private struct Load: Hashable {
@@ -203,14 +125,14 @@ extension Bench {
                     benchCase, site.addresses, site.urls, prefix, baselineFirst: baselineFirst, secure: secure)
             }
         }
-        if benchCase == .oneNode {
+        let count = benchCase.hasOneNode ? 1 : site.urls.count
+        let addresses = Array(site.addresses.prefix(count))
+        let delays: [BenchOptions.Case: Duration] = [.delay: .milliseconds(1), .oneNodeDelay: .microseconds(150)]
+        guard let delay = delays[benchCase] else {
             return try await measure(
-                benchCase, [site.addresses[0]], [site.urls[0]], prefix, baselineFirst: baselineFirst)
+                benchCase, addresses, Array(site.urls.prefix(count)), prefix, baselineFirst: baselineFirst)
         }
-        guard benchCase == .delay else {
-            return try await measure(benchCase, site.addresses, site.urls, prefix, baselineFirst: baselineFirst)
-        }
-        let proxy = try Self.delayProxy(to: site.addresses, delay: .milliseconds(1))
+        let proxy = try Self.delayProxy(to: addresses, delay: delay)
         defer { proxy.stop() }
         let urls = proxy.ports.map { "redis://127.0.0.1:\($0)" }
         return try await measure(
@@ -238,12 +160,10 @@ extension Bench {
         baselineFirst: Bool, secure: LibraryLoad? = nil
     ) async throws -> [(callers: Int, RoundResult)] {
         let callers = callers(of: benchCase)
-        let isFault = [.refused, .hung, .twoHung].contains(benchCase)
-        let usesDefaults = benchCase == .oneNode
         let redlock =
             benchCase == .inMemory
             ? try Redlock(nodes: InMemoryNodes(urls.count), configuration: .measuring)
-            : try Redlock(nodes: urls, configuration: usesDefaults ? Redlock.Configuration() : .measuring)
+            : try Redlock(nodes: urls, configuration: benchCase.hasOneNode ? Redlock.Configuration() : .measuring)
         return try await withRedlock(redlock) { redlock in
             let baselinePrefix = "\(site.keyPrefix)baseline:"
             let depth = callers.max() ?? 1
@@ -253,7 +173,7 @@ extension Bench {
             let isHealthy = benchCase == .healthy
             let loads = ComparedLoads(
                 benchCase: benchCase, time: options.time, prefix: prefix, progress: progress,
-                library: LibraryLoad(redlock: redlock, keyPrefix: site.keyPrefix, usesDefaults: usesDefaults),
+                library: LibraryLoad(redlock: redlock, keyPrefix: site.keyPrefix, usesDefaults: benchCase == .oneNode),
                 secure: secure,
                 baseline: Baseline(try wireBaseline()), tasks: isHealthy ? TaskBaseline(try wireBaseline()) : nil,
                 hiredis: isHealthy
@@ -264,37 +184,18 @@ extension Bench {
             for callers in callers {
                 results.append((callers, try await loads.measure(callers: callers, baselineFirst: baselineFirst)))
             }
-            guard isFault else { return results }
-            return try await withFault(benchCase) {
-                // Run until the library has noticed the fault, because the first time-outs are not measured.
-                _ = try await loads.library.run(callers: 1, for: .milliseconds(300))
-                for index in results.indices {
-                    results[index].1.healthy = results[index].1.library
-                    results[index].1.library = try await loads.measureLibrary(
-                        callers: results[index].callers, "\(benchCase.rawValue), library")
-                }
-                return results
+            guard benchCase == .hung, let victim = site.cluster?.nodes.last else { return results }
+            victim.pause()
+            defer { victim.resume() }
+            // Run until the library has noticed the fault, because the first time-outs are not measured.
+            _ = try await loads.library.run(callers: 1, for: .milliseconds(300))
+            for index in results.indices {
+                results[index].1.healthy = results[index].1.library
+                results[index].1.library = try await loads.measureLibrary(
+                    callers: results[index].callers, "hung, library")
             }
+            return results
         }
-    }
-
-    /// Applies the fault of the case to the last nodes, and removes it, however `body` ends.
-    private func withFault<Value>(_ benchCase: BenchOptions.Case, _ body: () async throws -> Value) async throws
-        -> Value
-    {
-        guard let cluster = site.cluster else { return try await body() }
-        let victims = cluster.nodes.suffix(benchCase == .twoHung ? 2 : 1)
-        for victim in victims { benchCase == .refused ? victim.kill() : victim.pause() }
-        let outcome: Result<Value, any Error>
-        do {
-            outcome = .success(try await body())
-        } catch {
-            outcome = .failure(error)
-        }
-        for victim in victims {
-            if benchCase == .refused { try victim.start() } else { victim.resume() }
-        }
-        return try outcome.get()
     }
 }
 

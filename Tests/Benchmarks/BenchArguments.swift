@@ -22,8 +22,6 @@ struct BenchArguments: Sendable {
         let cases = arguments.values("case").compactMap { BenchOptions.Case(rawValue: $0) }
         if !cases.isEmpty {
             options.cases = cases
-        } else if options.hasOtherStores {
-            options.cases = [.single]
         } else if !options.nodes.isEmpty {
             options.cases.removeAll(where: \.needsOwnNodes)
         }

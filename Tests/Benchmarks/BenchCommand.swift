@@ -17,7 +17,7 @@ enum BenchCommand {
             .init("time", value: .text("TIME"), help: "length of each measurement (1s)"),
             .init("callers", value: .text("LIST"), help: "numbers of concurrent tasks (1,16,64,256)"),
             .init("contenders", value: .text("N"), help: "clients of one lock, in the case contended (8)"),
-            .init("leases", value: .text("N"), help: "locks in the cases memory, leases and burst (100000)"),
+            .init("leases", value: .text("N"), help: "locks in the cases memory and reclaim (100000)"),
             .init("quick", help: "one short round, to check that it works"),
             .init("json", help: "print the report as JSON"),
         ]
@@ -36,8 +36,9 @@ enum BenchCommand {
                 """,
             run: { try await run(BenchArguments($0)) })
         let program = Program(
-            "redlock-bench", summary: bench.summary, version: version, notes: "", subcommands: [bench])
-        let isNamed = ["run", "help"].map { [UInt8]($0.utf8) }.contains(words.first ?? [])
+            "redlock-bench", summary: bench.summary, version: version, notes: "",
+            subcommands: [bench, Budget.subcommand])
+        let isNamed = ["run", "budget", "help"].map { [UInt8]($0.utf8) }.contains(words.first ?? [])
         let code = try await program.run(isNamed ? words : [[UInt8](bench.name.utf8)] + words)
         Console.flush()
         exit(code)

@@ -6,57 +6,41 @@ struct BenchOptions: Sendable {
     enum Case: String, CaseIterable, Sendable {
         /// What most users run: one node, `withLock`, and no options.
         case oneNode = "one-node"
+        /// The same by `acquire` and `release`, as other libraries are measured.
+        case oneNodePlain = "one-node-plain"
+        /// The same with a round trip of about 0.5 ms, as between two zones.
+        case oneNodeDelay = "one-node-delay"
         /// All nodes answer.
         case healthy
-        /// One of the nodes has ended; its port refuses connections.
-        case refused
         /// One of the nodes is stopped: it accepts connections, and does not answer.
         case hung
-        case twoHung = "two-hung"
         /// A delay of 1 ms on the way to each node, and of 1 ms on the way back.
         case delay
         /// Several contenders want the same resource, in one process and in several.
         case contended
-        /// How many acquires with a fencing token need a second round trip, and the cost of a token.
-        case fencing
         /// The library on nodes in memory, beside the bare wire: what an acquire and a release cost without a network.
         case inMemory = "in-memory"
-        /// Each kind of lock beside the plain one: shared locks, permits, several resources at once …
-        case modes
         /// The memory of a held lease and of a waiting caller.
         case memory
-        /// Very many leases that are renewed, and how many of them are lost.
-        case leases
-        /// Very many different locks that are asked for at once.
-        case burst
-        /// Requests at up to four times the rate that is served: how many are granted, and how soon the others are refused.
-        case overload
+        /// How long the holders of very many leases need to reclaim them after a restart.
+        case reclaim
         /// A cluster of three shards with twelve partitions, beside a single server.
         case shards
-        /// The lock on each node alone. It is the only case for nodes of other stores than Redis.
-        case single
 
         /// Whether the bench must start the nodes itself. It must not stop or kill the nodes of others, nor pass
         /// their passwords to a proxy.
         var needsOwnNodes: Bool {
-            switch self {
-            case .healthy, .contended, .inMemory, .memory, .leases, .burst, .overload, .single: false
-            case .refused, .hung, .twoHung, .delay, .shards: true
-            // With the default quarantine, the node keeps a record.
-            case .oneNode: true
-            // Nodes keep fencing tokens for weeks.
-            case .fencing: true
-            // Locks with a minimum hold stay for a second.
-            case .modes: true
-            }
+            ![.healthy, .contended, .inMemory, .memory].contains(self)
         }
+
+        var hasOneNode: Bool { [.oneNode, .oneNodePlain, .oneNodeDelay].contains(self) }
 
         static var names: String { allCases.map(\.rawValue).joined(separator: ", ") }
     }
 
     /// The URLs of the nodes; empty to start five servers on this machine.
     var nodes: [String] = []
-    var cases = Case.allCases.filter { $0 != .single }
+    var cases = Case.allCases
     /// Whether the case healthy is also measured by TLS, on the same servers.
     var usesTLS = false
     var rounds = 3
@@ -65,7 +49,7 @@ struct BenchOptions: Sendable {
     /// The numbers of tasks that lock at the same time, each with a resource of its own.
     var callers = [1, 16, 64, 256]
     var contenders = 8
-    /// The number of leases, or of callers, in the cases memory, leases and burst.
+    /// The number of leases, or of callers, in the cases memory and reclaim.
     var memoryCount = 100_000
 
     init() {}
@@ -79,11 +63,6 @@ struct BenchOptions: Sendable {
         options.contenders = 4
         options.memoryCount = 2_000
         return options
-    }
-
-    /// Whether a node is of another store than Redis.
-    var hasOtherStores: Bool {
-        nodes.contains { url in (try? NodeAddress(url)).map { $0.store != .redis } ?? false }
     }
 
     static let ownNodes = 5

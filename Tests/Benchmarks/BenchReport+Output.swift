@@ -18,24 +18,13 @@ extension BenchReport {
         if rows.contains(where: { $0.secure != nil }) {
             lines += [""] + baselineLines("lock by TLS", ratios: "to plain") { $0.secure }
         }
-        if !singles.isEmpty { lines += [""] + singleLines }
         if !contended.isEmpty { lines += [""] + contendedLines }
-        if !kinds.isEmpty { lines += [""] + kindLines }
-        if !holders.isEmpty { lines += [""] + holderLines }
         if let shards {
             lines += [
                 "",
                 "cluster, \(ShardUse.partitions) partitions: the shards get \(shards.shares.map { "\(Int($0 * 100)) %" }.joined(separator: ", ")) of the commands; "
                     + "one caller's cycle is \(Self.text(shards.cycle)) µs, and \(Self.text(shards.cycleOnSingleServer)) µs on a single server; "
                     + "the servers spend \(Self.text(shards.serverCPU)) µs of CPU on a cycle, and \(Int(shards.serverBytesPerLease)) bytes on a lease",
-            ]
-        }
-        if let fencing {
-            lines += [
-                "",
-                "fencing tokens: \(fencing.alone.raises) of \(fencing.alone.grants) acquires took a second round trip, "
-                    + "\(fencing.contended.raises) of \(fencing.contended.grants) with \(fencing.contenders) contenders; "
-                    + "a cycle is \(Self.text(fencing.cycleWith)) with a token, \(Self.text(fencing.cycleWithout)) without",
             ]
         }
         if let memory {
@@ -47,30 +36,8 @@ extension BenchReport {
                     + "cancelled in \(Self.text(memory.cancelMicroseconds)) µs each",
             ]
         }
-        return (lines + crowdLines).joined(separator: "\n")
-    }
-
-    private var crowdLines: [String] {
-        var lines: [String] = []
-        if let leases {
-            lines += [
-                "",
-                "leases: \(leases.lost) of \(leases.count) lost in \(Self.text(leases.seconds)) s, "
-                    + "with \(Self.text(leases.processorShare * 100)) % of a processor",
-            ]
-            if let loss = leases.firstLoss { lines.append("the first loss: \(loss)") }
-        }
-        if let burst {
-            lines += ["", "burst: \(burst.count) locks in \(Self.text(burst.seconds)) s, \(burst.refused) refused"]
-        }
-        if !overload.isEmpty { lines.append("") }
-        for step in overload {
-            lines.append(
-                "overload x\(Self.text(step.factor, 1)): \(Self.text(step.offered, 0)) offered/s, "
-                    + "\(Self.text(step.granted, 0)) granted/s, \(step.refused) refused"
-                    + (step.refused == 0 ? "" : ", half of them within \(Self.text(step.refusalMilliseconds)) ms"))
-        }
-        return lines
+        lines += reclaims.map { "reclaim: \($0.reclaimed) of \($0.count) leases in \(Self.text($0.seconds)) s" }
+        return lines.joined(separator: "\n")
     }
 
     private static let loadColumns = [
@@ -118,39 +85,6 @@ extension BenchReport {
                         ]
                     }
                 })
-    }
-
-    private var singleLines: [String] {
-        Columns.aligned(
-            [["a node alone", "store", "callers", "cycles/s", "acquire", "p50", "p99", "CPU/cycle"]]
-                + singles.map { row in
-                    [
-                        row.node, row.store, "\(row.callers)", Self.text(row.figures.cyclesPerSecond, 0),
-                        Self.text(row.figures.acquireMedian), Self.text(row.figures.median), Self.text(row.figures.p99),
-                        row.figures.cpuPerCycle.map { Self.text($0) } ?? "-",
-                    ]
-                })
-    }
-
-    private var kindLines: [String] {
-        let header = [
-            "kind of lock", "callers", "cycles/s", "p50", "CPU/cycle", "to exclusive: cycles/s", "p50", "CPU/cycle",
-        ]
-        return Columns.aligned(
-            [header]
-                + kinds.map { row in
-                    [
-                        row.kind.rawValue, "\(row.callers)", Self.text(row.figures.cyclesPerSecond, 0),
-                        Self.text(row.figures.median), row.figures.cpuPerCycle.map { Self.text($0) } ?? "-",
-                        Self.text(row.ratios.throughput), Self.text(row.ratios.latency),
-                        row.ratios.cpu.map { Self.text($0) } ?? "-",
-                    ]
-                })
-    }
-
-    private var holderLines: [String] {
-        let rows = holders.map { [$0.kind.rawValue, "\($0.beside)", Self.text($0.median), Self.text($0.ratio)] }
-        return Columns.aligned([["one more", "beside holders", "p50", "to beside one"]] + rows)
     }
 
     private var contendedLines: [String] {
@@ -202,10 +136,7 @@ extension BenchReport {
         object.add("rounds", value: rounds)
         object.add("seconds", value: seconds)
         object.add("loads", values: rows.map(\.json))
-        if !singles.isEmpty { object.add("single", values: singles.map(\.json)) }
         object.add("contended", values: contended.map(\.json))
-        if !kinds.isEmpty { object.add("kinds", values: kinds.map(\.json)) }
-        if !holders.isEmpty { object.add("holders", values: holders.map(\.json)) }
         if let shards {
             var figures = JSONObject()
             figures.add("least_share", value: shards.shares.min() ?? 0)
@@ -216,17 +147,6 @@ extension BenchReport {
             figures.add("server_bytes_per_lease", value: shards.serverBytesPerLease)
             object.add("shards", value: figures)
         }
-        if let fencing {
-            var figures = JSONObject()
-            figures.add("grants_alone", value: fencing.alone.grants)
-            figures.add("raises_alone", value: fencing.alone.raises)
-            figures.add("contenders", value: fencing.contenders)
-            figures.add("grants_contended", value: fencing.contended.grants)
-            figures.add("raises_contended", value: fencing.contended.raises)
-            figures.add("cycle_p50_us", value: fencing.cycleWith)
-            figures.add("cycle_without_p50_us", value: fencing.cycleWithout)
-            object.add("fencing", value: figures)
-        }
         if let memory {
             var figures = JSONObject()
             figures.add("count", value: memory.count)
@@ -236,43 +156,17 @@ extension BenchReport {
             figures.add("cancel_us", value: memory.cancelMicroseconds)
             object.add("memory", value: figures)
         }
-        if let leases { object.add("leases", value: leases.json) }
-        if let burst { object.add("burst", value: burst.json) }
-        if !overload.isEmpty { object.add("overload", values: overload.map(\.json)) }
+        object.add("reclaim", values: reclaims.map(\.json))
         return object.text
     }
 }
 
-extension Crowd.Leases {
+extension Reclaiming.Result {
     fileprivate var json: JSONObject {
         var object = JSONObject()
         object.add("count", value: count)
+        object.add("reclaimed", value: reclaimed)
         object.add("seconds", value: seconds)
-        object.add("lost", value: lost)
-        if let firstLoss { object.add("first_loss", value: firstLoss) }
-        object.add("processor_share", value: processorShare)
-        return object
-    }
-}
-
-extension Overload.Step {
-    fileprivate var json: JSONObject {
-        var object = JSONObject()
-        object.add("factor", value: factor)
-        object.add("offered_per_second", value: offered)
-        object.add("granted_per_second", value: granted)
-        object.add("refused", value: refused)
-        object.add("refusal_median_us", value: refusalMilliseconds * 1_000)
-        return object
-    }
-}
-
-extension Crowd.Burst {
-    fileprivate var json: JSONObject {
-        var object = JSONObject()
-        object.add("count", value: count)
-        object.add("seconds", value: seconds)
-        object.add("refused", value: refused)
         return object
     }
 }
@@ -298,28 +192,6 @@ extension BenchReport.Row {
             object.add("tls", value: secure.figures.json)
             object.add("tls_to_plain", value: secure.ratios.json)
         }
-        return object
-    }
-}
-
-extension BenchReport.Single {
-    fileprivate var json: JSONObject {
-        var object = JSONObject()
-        object.add("node", value: node)
-        object.add("store", value: store)
-        object.add("callers", value: callers)
-        object.add("library", value: figures.json)
-        return object
-    }
-}
-
-extension BenchReport.Kind {
-    fileprivate var json: JSONObject {
-        var object = JSONObject()
-        object.add("kind", value: kind.rawValue)
-        object.add("callers", value: callers)
-        object.add("library", value: figures.json)
-        object.add("to_exclusive", value: ratios.json)
         return object
     }
 }

@@ -38,45 +38,16 @@ struct BenchReport: Sendable {
         var commandsToUncontended: Double
     }
 
-    /// The lock on one node alone.
-    struct Single: Sendable {
-        var node: String
-        var store: String
-        var callers: Int
-        var figures: Figures
-    }
-
-    /// One kind of lock.
-    struct Kind: Sendable {
-        var kind: KindOfLoad
-        var callers: Int
-        var figures: Figures
-        /// To the plain lock in the same round.
-        var ratios: Ratios
-    }
-
     var nodes: Int
     var ownNodes: Bool
     var rounds: Int
     var seconds: Double
     var rows: [Row] = []
-    var singles: [Single] = []
     var contended: [Contended] = []
-    var kinds: [Kind] = []
-    var holders: [HolderCrowd.Row] = []
-    var fencing: FencingFigures?
     var shards: ShardUse.Result?
     var memory: MemoryFigures?
-    var leases: Crowd.Leases?
-    var overload: [Overload.Step] = []
-    /// One for each round.
-    var bursts: [Crowd.Burst] = []
+    var reclaims: [Reclaiming.Result] = []
 
-    /// The median time of the rounds, and the most refusals of any round.
-    var burst: Crowd.Burst? {
-        guard let worst = bursts.max(by: { $0.refused < $1.refused }) else { return nil }
-        return Crowd.Burst(count: worst.count, seconds: bursts.map(\.seconds).median, refused: worst.refused)
-    }
 }
 
 /// The measurements of one round.

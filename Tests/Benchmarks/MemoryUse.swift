@@ -41,42 +41,8 @@ struct MemoryUse: Sendable {
 
     private func bytesPerLease(_ redlock: Redlock) async throws -> Double {
         let before = ProcessUsage.residentBytes
-        var leases: [Lease] = []
-        leases.reserveCapacity(count)
-        let outcome: Result<Double, any Error>
-        do {
-            try await acquireAll(redlock, into: &leases)
-            outcome = .success(Double(ProcessUsage.residentBytes - before) / Double(count))
-        } catch {
-            outcome = .failure(error)
-        }
-        await releaseAll(leases)
-        return try outcome.get()
-    }
-
-    private func acquireAll(_ redlock: Redlock, into leases: inout [Lease]) async throws {
-        for start in stride(from: 0, to: count, by: Self.atOnce) {
-            try Task.checkCancellation()
-            leases += try await withThrowingTaskGroup(of: Lease.self) { group in
-                for index in start..<min(start + Self.atOnce, count) {
-                    group.addTask {
-                        try await redlock.acquire(
-                            Resource("\(keyPrefix)\(index)"), ttl: Self.ttl, waitingUpTo: .seconds(120),
-                            autoRenew: false)
-                    }
-                }
-                return try await group.reduce(into: []) { $0.append($1) }
-            }
-        }
-    }
-
-    private func releaseAll(_ leases: [Lease]) async {
-        for start in stride(from: 0, to: leases.count, by: Self.atOnce) {
-            await withTaskGroup { group in
-                for lease in leases[start..<min(start + Self.atOnce, leases.count)] {
-                    group.addTask { await lease.release() }
-                }
-            }
+        return try await redlock.holding(count, keyPrefix: keyPrefix) { _ in
+            Double(ProcessUsage.residentBytes - before) / Double(count)
         }
     }
 

@@ -18,14 +18,13 @@ struct BenchCommandTests {
         let object = try #require(json.lines.first)
         #expect(json.lines.count == 1)
         #expect(object.hasPrefix("{\"schema\":\"redlock-bench\",\"version\":2,"))
-        for benchCase in ["one-node", "healthy", "refused", "hung", "two-hung", "delay"] {
+        for benchCase in ["one-node", "one-node-plain", "one-node-delay", "healthy", "hung", "delay"] {
             #expect(object.contains("{\"case\":\"\(benchCase)\",\"callers\":1,"))
             #expect(object.contains("{\"case\":\"\(benchCase)\",\"callers\":64,"))
         }
         for member in [
             "\"one-process\"", "\"processes\"", "bytes_per_waiter", "fairness_jain", "\"to_task_baseline\"",
-            "\"to_hiredis\"", "{\"kind\":\"minimum-hold\",\"callers\":64,",
-            "\"leases\":{\"count\":200,", "\"burst\":{\"count\":200,", "\"overload\":[{\"factor\":",
+            "\"to_hiredis\"", "\"reclaim\":[{\"count\":200,",
         ] {
             #expect(object.contains(member))
         }

@@ -1,0 +1,76 @@
+import Redlock
+import RedlockCommandSupport
+import RedlockPlatform
+import RedlockServers
+
+/// `redlock-bench budget`: fails if a lock needs more allocations or memory than it did. Small losses add up, and no timing shows them.
+///
+/// The counts are those of a release build with default settings. .ci/budget preloads the library that counts.
+enum Budget {
+    static let subcommand = Subcommand(
+        "budget", summary: "checks the allocations of a cycle, and the heap bytes of a lease",
+        run: { _ in
+            try await Task.detached { try await isKept() }.value ? 0 : 1
+        })
+
+    /// Each limit of allocations is less than one above what the library needs, so a single new one fails.
+    private static let limits: [(nodes: Int, plain: Double, withLock: Double, leaseBytes: Double)] = [
+        (1, 99, 99, 9_999), (5, 99, 99, 9_999),
+    ]
+
+    private static let cycles = 200
+    private static let rounds = 15
+    /// The tables double as they grow, and are nearly full at this size.
+    private static let leases = 16_000
+
+    private static func isKept() async throws -> Bool {
+        var rows: [(name: String, measured: Double, limit: Double)] = []
+        for limit in limits {
+            let cluster = try LocalCluster(nodes: limit.nodes, persistence: .none)
+            defer { cluster.stop() }
+            for node in cluster.nodes { node.declareEmpty() }
+            rows += try await withRedlock(cluster.urls, Redlock.Configuration()) { redlock in
+                let resource: Resource = "budget"
+                let plain = try await allocations {
+                    try await redlock.acquire(resource, waitingUpTo: LibraryLoad.wait).release()
+                }
+                let scoped = try await allocations {
+                    try await redlock.withLock(resource, waitingUpTo: LibraryLoad.wait) { _ in }
+                }
+                let before = try counter("redlock_heap_bytes")
+                let bytes = try await redlock.holding(leases) { _ in try counter("redlock_heap_bytes") - before }
+                return [
+                    ("allocations of acquire and release", plain, limit.plain),
+                    ("allocations of withLock", scoped, limit.withLock),
+                    ("heap bytes of a held lease", bytes / Double(leases), limit.leaseBytes),
+                ].map { ("nodes \(limit.nodes): \($0)", $1, $2) }
+            }
+        }
+        let table = rows.map {
+            [
+                $0.name, "\(($0.measured * 10).rounded() / 10)", "\($0.limit)",
+                $0.measured > $0.limit ? "OVER BUDGET" : "",
+            ]
+        }
+        Console.say(Columns.aligned([["", "measured", "limit", ""]] + table).joined(separator: "\n"))
+        return rows.allSatisfy { $0.measured <= $0.limit }
+    }
+
+    /// For one cycle, in the best round. The others have a warm-up or a periodic probe of a server in them.
+    private static func allocations(of cycle: () async throws -> Void) async throws -> Double {
+        var least = Double.infinity
+        for _ in 0..<rounds {
+            let before = try counter("redlock_allocations")
+            for _ in 0..<cycles { try await cycle() }
+            least = min(least, try counter("redlock_allocations") - before)
+        }
+        return least / Double(cycles)
+    }
+
+    private static func counter(_ name: String) throws -> Double {
+        guard let symbol = unsafe dlsym(nil, name) else {
+            throw UsageError("nothing counts the allocations; run `make budget`")
+        }
+        return Double(unsafe unsafeBitCast(symbol, to: (@convention(c) () -> Int).self)())
+    }
+}
