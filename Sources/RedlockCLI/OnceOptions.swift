@@ -30,7 +30,7 @@ struct OnceOptions: Sendable {
         .init("time-zone", value: .text("ZONE"), help: "of --schedule: Europe/Berlin (CRON_TZ, or else TZ)"),
         .init("every", value: .text("PERIOD"), help: "once for each period, with an offset in UTC: 15m, 1d+3h"),
         .init("once", value: .text("NAME"), help: "once for this name, such as a date or a version"),
-        .init("once-for", value: .text("TIME"), help: "then forget a run, unless it is the last success (never)"),
+        .init("once-for", value: .text("TIME"), help: "how long to remember older runs (with --once: for ever)"),
         .init("rerun", help: "run now, even if the run is done or has no attempt left"),
         .init("once-ok", help: "exit with 0 if this run is done, skipped or under way"),
         .init("attempts", value: .text("COUNT"), help: "how often a run may fail (7; with --once no limit)"),

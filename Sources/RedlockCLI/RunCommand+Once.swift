@@ -36,15 +36,15 @@ extension RunCommand {
                     guard once.timetable != nil, !once.isRerun, outcome.isWorthRetrying, !jobs.shouldExit else {
                         return outcome
                     }
-                    guard mayRetry,
-                        let pause = request.pause(after: attempt, at: WallClock.microseconds / 1_000),
-                        .now + pause < retriesEnd
-                    else {
-                        let reason =
-                            mayRetry ? "no retry is due within --wait" : "a retry would not get its standard input"
+                    func giveUp(_ reason: String) -> Outcome {
                         log.warning("giving up run '\(attempt.run.name)': \(reason)", event: "givesUp")
                         return outcome
                     }
+                    guard let pause = request.pause(after: attempt, at: WallClock.microseconds / 1_000) else {
+                        return giveUp("no attempt is left before the next run")
+                    }
+                    guard mayRetry else { return giveUp("a retry would not get its standard input") }
+                    guard .now + pause < retriesEnd else { return giveUp("no retry is due within --wait") }
                     jobs.prepareNextRun()
                 case .declined(let reason):
                     try report(reason, for: request.run, of: options.resource, once: once, log: log)

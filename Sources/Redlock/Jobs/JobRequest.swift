@@ -47,13 +47,13 @@ package struct JobRequest: Sendable {
     }
 
     /// Whether this process was started for the run, or followed the schedule when the run became due.
-    var isResponsible: Bool { (rules.scheduledSince ?? .min) <= rules.run.times?.last ?? .max }
+    var isResponsible: Bool { (rules.scheduledSince ?? .min) <= (rules.run.times?.last ?? .max) }
 
     /// The pause before the next attempt; nil if none is left, or the next run is due first.
     package func pause(after failure: RunAttempt, at now: Int64) -> Duration? {
         let pause = rules.pause(after: failure)
-        return failure.number < rules.attempts && now + pause < rules.run.times?.next ?? .max
-            ? .milliseconds(pause) : nil
+        guard failure.number < rules.attempts, now + pause < (rules.run.times?.next ?? .max) else { return nil }
+        return .milliseconds(pause)
     }
 
     /// - Parameter now: Milliseconds since 1970.
