@@ -30,7 +30,7 @@ extension Redlock {
     /// ```
     ///
     /// If the calling task is cancelled or the client is shut down, `body` is cancelled, and when it has returned the lock is
-    /// released. A process that waits learns of the release at once, and leads after one round trip.
+    /// released. A process that waits learns of the release at once, and leads after one round trip, unless nodes are in quarantine.
     ///
     /// The signal of ``withWaitsEnding(when:isolation:_:)`` ends a term in the same way.
     ///

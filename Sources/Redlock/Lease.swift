@@ -126,7 +126,6 @@ extension Redlock.Lease {
     }
 
     /// Returns ``isValid``. If the lease is being checked, the function waits for the check first.
-    @inline(__always)
     package func isValidAfterCheck() async -> Bool {
         if isValid { return true }
         await waitForCheck()

@@ -143,7 +143,6 @@ public final class Redlock: Sendable {
     deinit {
         for driver in drivers { driver.post(.shutdown(nil)) }
     }
-
 }
 
 // MARK: - Locking

@@ -18,7 +18,6 @@ struct Batch: ~Copyable {
         for command in commands { directives.append(.send(command, to: node)) }
     }
 
-    @inline(__always)
     mutating func report(_ report: @autoclosure () -> Report) {
         if reports { directives.append(.report(report())) }
     }

@@ -22,11 +22,11 @@ package struct Deque<Element> {
     package init() {}
 
     subscript(_ index: Int) -> Element {
-        @inline(__always) get {
+        get {
             precondition(index < count, "a queue of \(count) has no element \(index)")
             return ring[position(index)]!
         }
-        @inline(__always) _modify {
+        _modify {
             precondition(index < count, "a queue of \(count) has no element \(index)")
             yield &ring[position(index)]!
         }
@@ -35,7 +35,6 @@ package struct Deque<Element> {
     /// Returns the elements, oldest first.
     mutating func removeAll() -> [Element] { (0..<count).map { _ in removeFirst() } }
 
-    @inline(__always)
     package mutating func append(_ element: consuming Element) {
         if count == ring.count { grow() }
         ring[position(count)] = element
@@ -44,7 +43,6 @@ package struct Deque<Element> {
 
     package mutating func popFirst() -> Element? { isEmpty ? nil : removeFirst() }
 
-    @inline(__always)
     mutating func removeFirst() -> Element {
         precondition(!isEmpty, "a queue without elements has no first")
         let element = ring[head].take()!

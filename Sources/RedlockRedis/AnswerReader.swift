@@ -49,8 +49,6 @@ struct AnswerReader {
     }
 
     mutating func expect(_ operations: [Expectation]) {
-        // Usually all nodes share one array.
-        guard !expected.isEmpty else { return expected = operations }
         if oldest > expected.count / 2 {
             expected.removeFirst(oldest)
             oldest = 0
@@ -103,7 +101,7 @@ struct AnswerReader {
         oldest += 1
         if answersBeforeSkip > 0 { answersBeforeSkip -= 1 }
         if oldest == expected.count {
-            expected = []
+            expected.empty()
             oldest = 0
         }
     }

@@ -9,7 +9,7 @@ package struct BatchScript {
     /// What the commands of a batch script have in common.
     package struct Form: Equatable {
         /// The TTL of extensions; nil for releases.
-        fileprivate let milliseconds: Int64?
+        let milliseconds: Int64?
 
         /// Nil if the command is never part of a batch script. A command that is sent again is not, because its batch script may have failed.
         package init?(_ command: borrowing Command) {
@@ -22,7 +22,7 @@ package struct BatchScript {
         }
     }
 
-    private var form: Form?
+    private(set) var form: Form?
     private(set) var commands: [Command] = []
 
     func takes(_ form: Form) -> Bool {
@@ -35,16 +35,4 @@ package struct BatchScript {
     }
 
     mutating func removeAll() { commands.removeAll(keepingCapacity: true) }
-
-    /// The words of the script for all commands.
-    var words: [[UInt8]] {
-        guard let form else { preconditionFailure("a batch script has commands") }
-        let isRelease = form.milliseconds == nil
-        let keys = commands.map(\.key) + (isRelease ? commands.map { Command.SideKey.queue.beside($0.key) } : [])
-        var owners: [UInt8] = []
-        for command in commands { command.ownerID.write(to: &owners) }
-        let script = isRelease ? Script.releaseBatch : Script.extendBatch
-        return ["EVAL", script.source, String(keys.count)].words + keys + [owners]
-            + [form.milliseconds.map { String($0) } ?? ""].words
-    }
 }

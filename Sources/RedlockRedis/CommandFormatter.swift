@@ -5,6 +5,9 @@ package struct CommandFormatter {
     /// The words of the command that is being written, and their number.
     private var words: [UInt8] = []
     private var count = 0
+    /// A word that is being put together, and the last result. Both are kept for their capacity.
+    private var scratch: [UInt8] = []
+    private var result: [UInt8] = []
     /// Follows the owner ID in the value of every key that is set: a space and the holder's label, or nothing.
     private let label: [UInt8]
     private let keys: KeySpace
@@ -38,22 +41,26 @@ package struct CommandFormatter {
     }
 
     private mutating func addExclusive(_ verb: Verb, of command: Command) {
-        let names = command.names
-        var queues: [[UInt8]] { names.map(Command.SideKey.queue.beside) }
+        lazy var names = command.names
         var counters: [[UInt8]] { names.map(Command.counterKey) + [keys.lowWaterMark] }
         switch verb {
         case .acquire(let milliseconds, .plain):
             add("SET")
             add(command.key)
             addValue(command)
-            add(["NX", "PX", String(milliseconds)])
+            add("NX")
+            add("PX")
+            add(String(milliseconds))
         case .acquire(let milliseconds, let acquisition):
+            let queues = names.map(Command.SideKey.queue.beside)
             add(Script.acquire, keys: names + queues + (acquisition.proposedToken == nil ? [] : counters), for: command)
             addRequest(command)
             let awaited = command.entry?.awaitedName.map { Int64($0) + 1 } ?? 0
             add([milliseconds, awaited, acquisition.proposedToken].compactMap { $0.map(String.init) })
         case .release(.nothing):
-            add(Script.release, keys: names + queues, for: command)
+            add(Script.release, as: command.scriptMode, keyCount: 2 * names.count)
+            for name in names { add(name) }
+            for name in names { addQueue(of: name) }
             addRequest(command)
         case .release(.lock(let milliseconds)):
             add(Script.leave, keys: names, for: command)
@@ -101,13 +108,45 @@ package struct CommandFormatter {
     private mutating func addRequest(_ command: Command) {
         let entry = command.entry ?? WaitQueue.Entry()
         addValue(command)
-        add([Want(command.mode).description, entry.order.description, String(entry.milliseconds), keys.ownChannel])
+        add(Want(command.mode).description)
+        add(entry.order.description)
+        add(String(entry.milliseconds))
+        add(keys.ownChannel)
     }
 
     private mutating func add(_ script: Script, keys: [[UInt8]], for command: Command) {
-        add(command.scriptMode == .digest ? ["EVALSHA", script.digest] : ["EVAL", script.source])
-        add(String(keys.count))
+        add(script, as: command.scriptMode, keyCount: keys.count)
         for key in keys { add(key) }
+    }
+
+    private mutating func add(_ script: Script, as mode: Command.ScriptMode, keyCount: Int) {
+        add(mode == .digest ? "EVALSHA" : "EVAL")
+        add(mode == .digest ? script.digest : script.source)
+        add(String(keyCount))
+    }
+
+    private mutating func addQueue(of key: [UInt8]) {
+        scratch.removeAll(keepingCapacity: true)
+        Command.SideKey.queue.write(beside: key, to: &scratch)
+        add(scratch)
+    }
+
+    /// One script for all commands of the batch: their keys, for releases their queues, and all owner IDs in one word.
+    mutating func format(_ batch: BatchScript) -> [UInt8] {
+        guard let form = batch.form else { preconditionFailure("a batch script has commands") }
+        let milliseconds = form.milliseconds
+        let isRelease = milliseconds == nil
+        begin()
+        add(isRelease ? .releaseBatch : .extendBatch, as: .source, keyCount: batch.commands.count * (isRelease ? 2 : 1))
+        for command in batch.commands { add(command.key) }
+        if isRelease {
+            for command in batch.commands { addQueue(of: command.key) }
+        }
+        scratch.removeAll(keepingCapacity: true)
+        for command in batch.commands { command.ownerID.write(to: &scratch) }
+        add(scratch)
+        add(milliseconds.map { String($0) } ?? "")
+        return end()
     }
 
     private mutating func add(_ words: [String]) {
@@ -175,12 +214,11 @@ package struct CommandFormatter {
     /// Adds what the key is to hold.
     private mutating func addValue(_ command: Command) { add(command.ownerID, label: label) }
 
-    private func end() -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(words.count + 8)
-        bytes.appendLine("*", number: count)
-        bytes += words
-        return bytes
+    private mutating func end() -> [UInt8] {
+        result.removeAll(keepingCapacity: true)
+        result.appendLine("*", number: count)
+        result += words
+        return result
     }
 }
 

@@ -21,7 +21,7 @@ struct Outbox {
         mutating func endBatch(_ formatter: inout CommandFormatter) {
             guard !batch.commands.isEmpty else { return }
             if BatchScript.lengths.contains(batch.commands.count) {
-                bytes += formatter.format(batch.words)
+                bytes += formatter.format(batch)
                 expected.append(AnswerReader.Expectation(batch.commands[0].operation, count: batch.commands.count))
             } else {
                 for command in batch.commands { append(formatter.format(command), operation: command.operation) }
@@ -63,14 +63,12 @@ struct Outbox {
         addAlone(command, for: targets.intersection(refusingBatches))
     }
 
-    @inline(__always)
     private mutating func addClockQuestions() {
         guard !askedForClock.isEmpty else { return }
         addAlone(Command(asking: .clock), for: askedForClock)
         askedForClock = NodeSet()
     }
 
-    @inline(__always)
     private mutating func addAlone(_ command: borrowing Command, for targets: NodeSet) {
         if !targets.isEmpty { append(formatter.format(command), operation: command.operation, for: targets) }
     }
@@ -116,7 +114,6 @@ struct Outbox {
     private mutating func addStream(for nodes: NodeSet) -> Int {
         var stream = spare.popLast() ?? Stream()
         stream.nodes = nodes
-        // Clear the buffer only now: while a connection still sent its bytes, clearing it would have copied it.
         stream.bytes.removeAll(keepingCapacity: true)
         stream.expected.removeAll(keepingCapacity: true)
         streams.append(stream)

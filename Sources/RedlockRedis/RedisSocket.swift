@@ -86,7 +86,7 @@ final class RedisSocket {
 
     /// Adds bytes, which ``flush()`` sends.
     func write(_ bytes: [UInt8]) {
-        if output.isEmpty { output = bytes } else { output += bytes }
+        output += bytes
     }
 
     /// Sends as many of the written bytes as the socket accepts. The rest is sent when the socket becomes writable.
@@ -103,7 +103,7 @@ final class RedisSocket {
         do throws(TLSFailure) {
             if wasOpen, !output.isEmpty {
                 try security.write(output)
-                output = []
+                output.empty(keepingUpTo: Limits.keptBytes)
             }
         } catch {
             return end(error)
@@ -119,8 +119,7 @@ final class RedisSocket {
             unsafe RedlockPlatform.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
         }
         if sent == bytes.count {
-            // Release the buffer instead of clearing it: other nodes may share it, and the ``Outbox`` uses it again.
-            bytes = []
+            bytes.empty(keepingUpTo: Limits.keptBytes)
         } else if sent >= 0 || errno == EAGAIN || errno == EINTR {
             bytes.removeFirst(max(0, sent))
             waitsToWrite = true

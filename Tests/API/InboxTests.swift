@@ -16,8 +16,9 @@ import Testing
 
     /// The messages that are taken, a letter each.
     private func take(_ inbox: inout Inbox, at now: Instant) -> String {
-        let (first, last) = inbox.take(at: now)
-        return (first + last).map { $0.isAcquire ? "a" : $0.isRelease ? "r" : "o" }.joined()
+        var taken: [Driver.Message] = []
+        inbox.take(at: now, into: &taken)
+        return taken.map { $0.isAcquire ? "a" : $0.isRelease ? "r" : "o" }.joined()
     }
 
     @Test("Releases pass acquires, and nothing passes any other message")

@@ -47,7 +47,6 @@ struct BenchReport: Sendable {
     var shards: ShardUse.Result?
     var memory: MemoryFigures?
     var reclaims: [Reclaiming.Result] = []
-
 }
 
 /// The measurements of one round.

@@ -15,7 +15,7 @@ enum Budget {
 
     /// Each limit of allocations is less than one above what the library needs, so a single new one fails.
     private static let limits: [(nodes: Int, plain: Double, withLock: Double, leaseBytes: Double)] = [
-        (1, 99, 99, 9_999), (5, 99, 99, 9_999),
+        (1, 27.5, 41.5, 1_160), (5, 63.5, 77.5, 1_180),
     ]
 
     private static let cycles = 200

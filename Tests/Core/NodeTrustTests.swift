@@ -53,13 +53,13 @@ final class NodeTrustTests {
         #expect(jobsWait == nil && trust.memory.changeSeenAt == .distantPast)
     }
 
-    @Test("A stale record begins one quarantine, however often it is read")
+    @Test("The quarantine begins anew while the node has not replaced its stale record")
     func staleRecord() {
         let stale = record(of: "earlier")
         show("a", record: stale)
         advance(seconds: 1)
         show("a", record: stale)
-        #expect(jobsWait == .seconds(35))
+        #expect(jobsWait == .seconds(36))
     }
 
     @Test("A record lengthens the quarantine only if another client wrote it, and only once", arguments: [false, true])

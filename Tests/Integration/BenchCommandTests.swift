@@ -63,7 +63,6 @@ struct BenchCommandTests {
         let outcome = try await bench("--node", "redis://127.0.0.1:1", "--quick")
         #expect(outcome.status == .exited(69), "\(outcome.lines)")
     }
-
 }
 
 /// The children of a process, from the kernel's list of all processes.

@@ -109,11 +109,10 @@ struct RepairTests {
                 let end = statistics.firstRange(of: "cmdstat_\(command):calls=")?.upperBound
                 return end.flatMap { Int(statistics[$0...].prefix { $0.isNumber }) } ?? 0
             }
-            let deletes = calls("delifeq") + calls("delex")
             #expect(calls("set") == 51)
             #expect(calls("eval") == 0)
             // One more extension may have begun when the body ended.
-            let extra = calls("evalsha") + deletes - 51 - extensions
+            let extra = calls("evalsha") - 51 - extensions
             #expect(extra == 0 || extra == 1, "\(extensions) extensions, \(statistics)")
         }
         #expect(!events.events.contains { $0.kind == .repaired })

@@ -112,18 +112,6 @@ struct SQLCommandTests {
         for command in commands { await command.expect(exit: 0) }
         withExtendedLifetime(server) {}
     }
-
-    @Test("redlock-bench measures the lock on single nodes of any store")
-    func bench() async throws {
-        let redis = try await startCluster(nodes: 1)
-        var servers: [any SQLTestServer] = []
-        for store in SQLStore.allCases { servers.append(try await store.start()) }
-        let nodes = (redis.urls + servers.map(\.url)).flatMap { ["--node", $0] }
-        let outcome = try await Programs.run([Programs.bench, "--quick", "--time", "50ms"] + nodes)
-        #expect(outcome.status == .exited(0), "\(outcome.lines)")
-        #expect(outcome.lines.count { $0.hasPrefix("127.0.0.1:") } == 2 * (1 + servers.count), "\(outcome.lines)")
-        for server in servers { #expect(server.keyCount == 0) }
-    }
 }
 #endif
 

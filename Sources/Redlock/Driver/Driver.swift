@@ -76,9 +76,11 @@ final class Driver: @unchecked Sendable {
     private let confirmations: (any NodeLinks)?
     private var engine: Engine
     private var wallClock: WallClockBesideBoot
-    private var generator: any RandomNumberGenerator = SystemRandomNumberGenerator()
+    private let random = BufferedRandom()
     /// The inputs that the engine has not handled yet, in order.
     private var inputs: [Input] = []
+    /// The inbox's messages while they are handled; otherwise empty.
+    private var messages: [Message] = []
     /// The engine's directives while they are carried out; otherwise empty.
     private var directives: [Directive] = []
     /// The time of the first batch since the last write.
@@ -154,19 +156,16 @@ final class Driver: @unchecked Sendable {
 
 extension Driver {
     private func iterate() {
-        let (first, last) = inbox.withLock { $0.take(at: clock.now()) }
-        add(first)
-        add(last)
-        handleInputs()
-        endIteration()
-    }
-
-    private func add(_ messages: [Message]) {
+        inbox.withLock { $0.take(at: clock.now(), into: &messages) }
         for message in messages {
             if !isStarted, message.needsNodes { connect() }
             if message.needsEngineUpToDate { handleInputs() }
             if let input = input(for: message) { inputs.append(input) }
         }
+        messages.empty()
+        handleInputs()
+        endIteration()
+        random.discard()
     }
 
     /// Returns the engine's input for a message; nil if it has none.
@@ -219,7 +218,6 @@ extension Driver {
             return nil
         case .shutdown(let waiter):
             return shutDown(waiter)
-
         }
     }
 
@@ -276,6 +274,7 @@ extension Driver {
         while !inputs.isEmpty {
             let now = clock.now()
             unwrittenSince = unwrittenSince ?? now
+            var generator: any RandomNumberGenerator = random
             engine.handle(&inputs, at: now, wall: wallClock.reading(at: now), using: &generator, into: &directives)
             inputs.empty()
             for directive in directives { carryOut(directive) }

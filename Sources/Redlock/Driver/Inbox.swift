@@ -17,7 +17,7 @@ struct Inbox {
     private var acquires: [Driver.Message] = []
     /// Callers that were resumed together and have not continued.
     private var resumed = 0
-    /// When ``take(at:)`` must be called; nil unless messages gather.
+    /// When ``take(at:into:)`` must be called; nil unless messages gather.
     private(set) var deadline: Instant?
 
     /// Adds a message. Returns whether the messages must be handled now.
@@ -27,7 +27,7 @@ struct Inbox {
         } else {
             if !message.isRelease {
                 messages += acquires
-                acquires = []
+                acquires.empty()
             }
             messages.append(message)
         }
@@ -48,16 +48,15 @@ struct Inbox {
         return resumed == 0 && (1..<Self.manyMessages).contains(messages.count + acquires.count)
     }
 
-    /// Takes the messages, in two parts; none while they gather.
-    mutating func take(at now: @autoclosure () -> Instant) -> (first: [Driver.Message], last: [Driver.Message]) {
-        if resumed > 0, let deadline, now() < deadline { return ([], []) }
+    /// Moves the messages to `taken`; none while they gather.
+    mutating func take(at now: @autoclosure () -> Instant, into taken: inout [Driver.Message]) {
+        if resumed > 0, let deadline, now() < deadline { return }
         resumed = 0
         deadline = nil
-        defer {
-            messages = []
-            acquires = []
-        }
-        return (messages, acquires)
+        taken += messages
+        taken += acquires
+        messages.empty()
+        acquires.empty()
     }
 
     mutating func close() {

@@ -55,7 +55,6 @@ package struct OwnerID: Hashable, Sendable {
     }
 
     /// Passes the 40 lower-case hexadecimal digits, eight at a time. The first digit is in the highest byte.
-    @inline(__always)
     package func forEachEightDigits(_ body: (UInt64) -> Void) {
         body(Self.digits(of: UInt32(truncatingIfNeeded: high >> 32)))
         body(Self.digits(of: UInt32(truncatingIfNeeded: high)))

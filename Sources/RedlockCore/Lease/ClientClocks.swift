@@ -1,8 +1,11 @@
 /// Compares the client's wall clock with its boot clock, which is the engine's time.
 ///
-/// If the wall clock gained on the boot clock, it may have been set forward. Or the machine was stopped together with
-/// its boot clock, as a virtual machine may be, and the wall clock was corrected afterwards. The two cases look the
-/// same.
+/// A stopped virtual machine may stop its boot clock too, so a lease can look valid after its keys have expired. The only local sign is
+/// that the wall clock is corrected afterwards, and that looks like any other clock step. The rule: *time that the wall clock gains on
+/// the boot clock counts as time that may have passed, and all leases are renewed at once.*
+///
+/// For example, a lease has 25 s left when the machine is stopped for 60 s. Afterwards the boot clock still shows 25 s left, but the wall
+/// clock has gained 60 s, so the holder can no longer rely on the lease.
 struct ClientClocks: Sendable {
     private var last: (wall: Int64, at: Instant)?
 

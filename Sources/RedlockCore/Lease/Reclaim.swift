@@ -1,12 +1,17 @@
 /// How a holder keeps its lock on a node that has lost data.
 ///
-/// After a restart or a failover, the node is in quarantine and grants nothing new. The rule: *a holder renews as soon as it notices. If
-/// the key is missing, it sets the key again, and that counts as the vote.* It may do so only on a node that had confirmed a key which
-/// would not have expired yet, whose quarantine began after that, and before a request like its own can be granted there.
+/// A restart or a failover can erase the key of a valid lease, and the next renewal would then fail. The rule: *a holder renews as soon
+/// as it notices the node's quarantine. If the key is missing, the holder sets the key again, and that counts as the node's vote.*
+/// There are three conditions:
 ///
-/// That is safe among clients with the same quarantine: if the node had kept its data, the key would have kept them out until now, and
-/// the quarantine has done that instead. Without such a key, the node may have forgotten a grant to another client, and would vote for
-/// both. Without a later loss of data, somebody has deleted the key on purpose.
+/// 1. The node had confirmed a key that would not have expired yet. Otherwise the node may have forgotten a grant to another client.
+/// 2. The quarantine began after that confirmation. Otherwise somebody has deleted the key on purpose.
+/// 3. The holder's own quarantine has not ended (3 s for requests, 36 s for jobs). After that, another client may have had the lock.
+///
+/// That is safe among clients with the same quarantine: the key kept them out until the loss, and the quarantine has done so since.
+///
+/// For example, a request renews at 5 s, so its key would last until 35 s. The node comes back empty, and its quarantine begins at 8 s.
+/// A reclaim at 8.1 s counts. A holder that is paused until 12 s is too late, and needs a quorum of other nodes.
 struct Reclaim {
     enum Action {
         /// The answer to that is the node's vote on the renewal.

@@ -1,8 +1,11 @@
 /// How a lease gets its key onto the nodes that lack it.
 ///
-/// A renewal never sets a key. So a long lease would lose one node with each restart, and eventually its quorum. The rule: *after a round
+/// An ordinary renewal sets no key. So a long lease would lose one node with each outage, and eventually its quorum. The rule: *after a round
 /// that was won, set the key on the other nodes, for the time that the confirmed keys have left.* A repair is no vote, and none is sent
 /// while a renewal is under way or after one has failed. So it can never bring back a lock that may have been free in between.
+///
+/// For example, node 5 is down when a lock is acquired at 0 s, and is reachable again at 3 s. The holder then sets the key there
+/// until 30 s, as on the other nodes, and node 5 can vote in the renewal at 5 s.
 struct Repairs: Sendable {
     private var next = Instant.distantFuture
     /// How many repairs were sent since the last round.

@@ -26,7 +26,6 @@ struct NodeSession: Sendable {
     var isResponsive: Bool { dialer.isReady && !isStalled && trust.alias == nil }
 
     /// From when the node is expected to grant. That is never for a node which has been away for longer than a reconnect takes.
-    @inline(__always)
     func grantsFrom(for workload: Workload, at context: borrowing Context) -> Instant {
         let trustedFrom = trust.grantsCountFrom(for: workload, at: context)
         guard let expectedBack = slowDialEnd(at: context) ?? dialer.expectedBack else { return trustedFrom }
@@ -88,7 +87,6 @@ extension NodeSession {
     ///
     /// A repair is sent now or not at all. It is never queued, so it delays nothing else, and a lease that ends meanwhile
     /// has nothing to take back.
-    @inline(__always)
     private func refusal(of content: PendingCommand.Content, at now: Instant, policy: Policy) -> Vote.Failure? {
         guard waitingCount < (content.isOptionalRepair ? Limits.commandsBeforeRepairs : Limits.commandsPerNode) else {
             return .overloaded
@@ -320,7 +318,6 @@ extension NodeSession {
     }
 
     /// When to begin a confirmation, if this client holds or acquires locks.
-    @inline(__always)
     func confirmationDeadline(_ policy: Policy) -> Instant {
         guard dialer.isReady, isStalled || trust.needsConfirmation(policy) else { return .distantFuture }
         return trust.confirmation.due(isStalled: isStalled, policy: policy)
@@ -345,13 +342,11 @@ extension NodeSession {
     }
 
     /// Whether the server is probed and confirmed although no vote is being sent.
-    @inline(__always)
     private func isWatched(isHolding: Bool) -> Bool {
         isHolding || isStalled || hasQueued || recentWrites.watchEnd != nil
     }
 
     /// When this session next needs ``handleTimer(at:isHolding:receivedUntil:)``. `isHolding`: this client holds a lease.
-    @inline(__always)
     func deadline(isHolding: Bool, policy: Policy) -> Instant {
         var deadline = min(dialer.deadline, inFlight.silenceDeadline(policy))
         deadline = min(deadline, inFlight.nextTimeout)

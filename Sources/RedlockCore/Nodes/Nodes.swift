@@ -301,7 +301,6 @@ extension Nodes {
     ///
     /// - Parameter isWanted: Whether a command that has to be sent again is still of use. If not, it could come after its own
     ///   release: an acquire would leave a key, and the answer to a renewal would look like a lost key.
-    @inline(__always)
     mutating func match(
         _ answer: Answer, of node: Int, on connection: ConnectionID, isWanted: (Purpose) -> Bool,
         into batch: inout Batch
@@ -341,7 +340,6 @@ extension Nodes {
     }
 
     /// Removes the oldest command in flight, and reports if its answer ends a stall.
-    @inline(__always)
     private mutating func takeAnswered(from node: Int, into batch: inout Batch) -> PendingCommand {
         let wasStalled = sessions[node].isStalled
         let answered = sessions[node].takeAnswered(at: batch.context)
@@ -354,7 +352,6 @@ extension Nodes {
 
     /// Records what an answer says about the node itself. Returns true if no request awaits the answer: for a clock sample, a probe, or
     /// this client's write of the node record.
-    @inline(__always)
     private mutating func updateNode(
         _ node: Int, with answer: Answer, to sent: PendingCommand, isWanted: (Purpose) -> Bool, into batch: inout Batch
     ) -> Bool {

@@ -12,8 +12,8 @@ struct Subscriptions: Sendable {
     }
 
     subscript(node: Int) -> Listener {
-        @inline(__always) get { listeners[node] }
-        @inline(__always) _modify { yield &listeners[node] }
+        get { listeners[node] }
+        _modify { yield &listeners[node] }
     }
 
     var deadline: Instant { listeners.indices.reduce(closesAt) { min($0, listeners[$1].deadline) } }

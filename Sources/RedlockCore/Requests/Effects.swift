@@ -21,7 +21,6 @@ struct Effects: ~Copyable {
 
     mutating func answer(_ answer: consuming CallerAnswer) { batch.answer(answer) }
 
-    @inline(__always)
     mutating func report(_ report: @autoclosure () -> Report) { batch.report(report()) }
 
     mutating func report(_ failures: [NodeFailure], of lock: LockID) {

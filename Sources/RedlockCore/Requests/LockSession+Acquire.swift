@@ -11,7 +11,10 @@ extension LockSession {
     /// Sends `SET key ownerID NX PX ttl` to all nodes, or the script that also heeds waiters and fencing.
     mutating func acquire(_ acquisition: Verb.Acquisition, effects: inout Effects) -> Outcome? {
         machine.beginAttempt(as: effects.newOwnerID(), proposedToken: acquisition.proposedToken, at: effects.context)
-        refusals.beginAttempt(isExplained: acquisition != .plain)
+        // A first plain attempt has nothing to reset, and a write would allocate the box.
+        if machine.attempt.number > 1 || acquisition != .plain {
+            refusals.beginAttempt(isExplained: acquisition != .plain)
+        }
         var command = command(.acquire(milliseconds: request.ttl.millisecondsRoundedUp, acquisition))
         command.entry = queue?.entry
         // An attempt may be refused before a command is sent again, and would then lack its queue entry on that node. An uncontended
@@ -196,8 +199,9 @@ extension LockSession {
     /// Renews the request's place in the nodes' wait queues, and chooses a permit.
     mutating func prepareContendedAttempt(releasedPermit: inout ReleasedPermit, effects: inout Effects) {
         if effects.policy.parameters.hasQueues {
-            queue = queue ?? QueueState()
-            queue?.updateEntry(for: request, requestedAt: requestedAt, effects: &effects)
+            var state = queue ?? QueueState()
+            state.updateEntry(for: request, requestedAt: requestedAt, effects: &effects)
+            queue = state
         }
         guard case .permit(let previous, let count) = request.mode else { return }
         let released = releasedPermit.take(for: request.key, of: count)
@@ -234,8 +238,9 @@ extension LockSession {
             return false
         }
         // An entry needs the nodes' clocks, which the first attempt reads. If they cannot be read, only the second attempt is hurried.
-        guard queue?.hasEntries == true else { return machine.attempt.number == 1 }
-        return queue?.updatePosition(of: id, after: refusal, effects: &effects) == true
+        guard var state = queue, state.hasEntries else { return machine.attempt.number == 1 }
+        defer { queue = state }
+        return state.updatePosition(of: id, after: refusal, effects: &effects)
     }
 
     mutating func updateInterruption(_ effects: borrowing Effects) {

@@ -22,10 +22,11 @@ struct LockSession: Sendable {
     // Waiting
     var wait = Wait.queued
     var interruption = Interruption()
-    var refusals = RefusalDetails()
+    /// Nil for a request whose first plain SET succeeds on all nodes.
+    @Boxed private var storedRefusals: RefusalDetails?
     var lookup = HolderLookup()
     /// Nil until the request meets the nodes' wait queues.
-    var queue: QueueState?
+    @Boxed var queue: QueueState?
 
     // Holding
     var keys = ConfirmedKeys()
@@ -35,7 +36,7 @@ struct LockSession: Sendable {
 
     // Kinds
     /// Nil unless the request takes over the lease of another process.
-    var adoption: Adoption?
+    @Boxed var adoption: Adoption?
     var minimumHold = MinimumHold()
 
     /// Set by a shutdown: a lost lease is released when its validity is over.
@@ -47,6 +48,11 @@ struct LockSession: Sendable {
         requestedAt = now
         machine = LockMachine(
             LockTerms(ttl: request.ttl, maximumHold: request.maximumHold, autoRenew: request.autoRenew))
+    }
+
+    var refusals: RefusalDetails {
+        get { storedRefusals ?? RefusalDetails() }
+        set { storedRefusals = newValue }
     }
 
     /// The command for a verb, with the key and the owner ID of the last attempt.

@@ -32,8 +32,8 @@ struct LockTable: Sendable {
 
     subscript(index: Int) -> LockSession {
         // Not `_read`: with that, debug builds of Swift 6.3 read the session from the accessor's frame after freeing it.
-        @inline(__always) get { sessions[index] }
-        @inline(__always) _modify {
+        get { sessions[index] }
+        _modify {
             markChanged(index)
             yield &sessions[index]
         }

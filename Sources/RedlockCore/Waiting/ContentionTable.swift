@@ -17,8 +17,8 @@ struct ContentionTable: Sendable {
     var listening: [Int] { listeningCount == 0 ? [] : entries.indices.filter { self[$0].subscribed != nil } }
 
     subscript(index: Int) -> Contention {
-        @inline(__always) get { entries[index].contention }
-        @inline(__always) _modify { yield &entries[index].contention }
+        get { entries[index].contention }
+        _modify { yield &entries[index].contention }
     }
 
     func index(of key: ResourceKey) -> Int? { indices[key] }

@@ -48,6 +48,5 @@ final class PostgreSQLTable: BlockingTable {
     func run(_ text: String) throws(SQLTable.Failure) -> SQLResult {
         try handle.transaction("\(statements.text(.checkOwner)); \(text)")
     }
-
 }
 #endif

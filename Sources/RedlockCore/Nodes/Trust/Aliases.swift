@@ -55,8 +55,10 @@ extension [NodeSession] {
 
 /// The servers that answered at one node's address, now and recently, by ``NodeFacts/name``.
 ///
-/// Two nodes that share a server are two names of it, and get one vote between them. A server counts as recent for the
-/// recovery time. Until then a key that it granted under this name may exist, and may be a vote in some tally.
+/// Two URLs may lead to the same server, whose crash would then erase two votes. The rule: *nodes that share a server have one vote
+/// between them.* A node remembers its former servers for the recovery time, because their grants may still be part of a quorum.
+///
+/// For example, node 1 leads to server A until 10 s, and node 2 leads to A from 20 s. The two nodes count as aliases until 46 s.
 struct ServerNames: Sendable {
     private struct Server: Sendable {
         var name: String

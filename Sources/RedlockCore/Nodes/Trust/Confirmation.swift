@@ -6,6 +6,9 @@
 /// A new connection that reaches the same server confirms it. So does *evidence* on the open connection: a probe which shows that all
 /// replicas still follow the server, or that it has none, so that none can have been promoted. With evidence, the client dials only
 /// rarely, to find an address that was moved to an unrelated server, and a dial that fails costs nothing.
+///
+/// For example, the server is last confirmed at 0 s, and its replica is promoted at 0.1 s. Rounds that begin after 2.5 s no longer count
+/// the old primary's votes, and the new primary is quarantined until 3.1 s at least.
 struct Confirmation: Sendable {
     /// The dial that is under way.
     private(set) var dial: (connection: ConnectionID, since: Instant, deadline: Instant)?
@@ -20,7 +23,6 @@ struct Confirmation: Sendable {
     var hasEvidence: Bool { evidenceAt != nil }
 
     /// Whether a vote counts in a round that has begun at this instant.
-    @inline(__always)
     func covers(_ instant: Instant, policy: Policy) -> Bool {
         if instant <= reachedAt + policy.confirmationLifetime { return true }
         guard let evidenceAt, instant <= evidenceAt + policy.confirmationLifetime else { return false }

@@ -9,6 +9,9 @@
 /// 3. *No attempt outlasts the quarantine* (Validity.swift). So a grant that a node has forgotten is not counted after the node has
 ///    given the key to another client.
 ///
+/// For example, a node comes back empty, and a client notices that at 10 s. Holders set their keys again at once. The node grants
+/// requests from 13 s, subject to rule 2, and votes like any other node from 46 s, when every lock of 30 s that it lost has expired.
+///
 /// A second holder remains possible if all nodes that answer lack a holder's key when the quarantine ends, or a quorum does when the
 /// recovery ends. A quarantine that covers the TTL rules out both.
 ///
@@ -32,7 +35,7 @@ struct NodeMemory: Sendable {
     }
 
     /// What the server said last; nil before the first handshake.
-    private(set) var seen: NodeFacts?
+    @Boxed private(set) var seen: NodeFacts?
     /// When this client last saw that the node's data had changed under it.
     private(set) var changeSeenAt = Instant.distantPast
     /// The loss that this client's attempts wait for, at its latest possible time. It holds whether or not the node stores it.
@@ -43,8 +46,7 @@ struct NodeMemory: Sendable {
     var proposedID: UInt64?
     /// Whether this client's user has no permission to store the record. It may still write locks.
     var isRecordDenied = false
-    /// The error with which the node has refused that record. Holders cannot reclaim either then, so the quarantine begins anew at
-    /// every probe, until one finds a valid record.
+    /// The error with which the node has refused that record. Its grants do not count until a probe finds a valid record.
     var writeError: String?
 
     func recoveryEnd(_ policy: Policy) -> Instant { loss.noticedAt + policy.times.recovery }

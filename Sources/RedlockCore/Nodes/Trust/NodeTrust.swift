@@ -28,13 +28,11 @@ struct NodeTrust: Sendable {
     func needsConfirmation(_ policy: Policy) -> Bool { policy.parameters.confirmed.contains(node) }
 
     /// Whether a vote counts in a round that has begun by this instant.
-    @inline(__always)
     func isConfirmed(at instant: Instant, policy: Policy) -> Bool {
         confirmation.covers(instant, policy: policy) || !needsConfirmation(policy)
     }
 
     /// When a quarantine, an alias or a confirmation runs out.
-    @inline(__always)
     func deadline(_ policy: Policy) -> Instant {
         min(confirmation.timeout, min(alias?.until ?? .distantFuture, quarantineEnd ?? .distantFuture))
     }
@@ -57,7 +55,6 @@ struct NodeTrust: Sendable {
     }
 
     /// The end of its quarantine, or the past. A quarantine has no end while the node refuses writes.
-    @inline(__always)
     func grantsCountFrom(for workload: Workload, at context: borrowing Context) -> Instant {
         guard alias == nil else { return .distantFuture }
         guard let quarantine = quarantine(for: workload, at: context.now, policy: context.policy) else {
@@ -71,7 +68,6 @@ struct NodeTrust: Sendable {
     ///
     /// A node that has lost its data gets no repair during the quarantine: the next renewal would count that key, although the node may
     /// have forgotten its grant to another client.
-    @inline(__always)
     func reasonNotToCount(_ content: PendingCommand.Content, sentAt: Instant, at now: Instant, policy: Policy) -> Vote
         .Failure?
     {
@@ -85,7 +81,6 @@ struct NodeTrust: Sendable {
 
     /// What an answer counts as. A grant does not count if it was requested before the quarantine ended. Every node is believed
     /// if it says that a key is gone.
-    @inline(__always)
     func vote(for answer: Answer, to content: PendingCommand.Content, sentAt: Instant, at context: borrowing Context)
         -> Vote
     {

@@ -1,0 +1,14 @@
+/// Keeps a large optional value on the heap, so that it takes one word in a type that is numerous or often copied. Each change
+/// allocates, so it suits values that rarely change.
+@propertyWrapper
+enum Boxed<Value: Sendable>: Sendable {
+    case empty
+    indirect case full(Value)
+
+    init(wrappedValue: Value?) { self = wrappedValue.map(Self.full) ?? .empty }
+
+    var wrappedValue: Value? {
+        get { if case .full(let value) = self { value } else { nil } }
+        set { self = Boxed(wrappedValue: newValue) }
+    }
+}
