@@ -159,7 +159,7 @@ lint:
 sim: redlock-sim
 	@sim=$(built)-sim; set -e; \
 	"$$sim" run Simulation/Scenarios/*/*.sim Simulation/Regressions/*.sim; \
-	"$$sim" explore --depth 1; "$$sim" coverage Simulation/Scenarios/*/*.sim; "$$sim" cost; \
+	"$$sim" explore --depth 1; "$$sim" coverage Simulation/Scenarios/*/*.sim; "$$sim" cost; .ci/binomial "$$sim"; \
 	"$$sim" determinism --seeds 500; "$$sim" sweep --seeds $(SIM_SEEDS); \
 	"$$sim" sweep --profile fencing --seed 72000000 --seeds $(SIM_SEEDS); \
 	for profile in clock amnesia chaos operators rollout modes stores restarts; do \

@@ -23,12 +23,13 @@ struct JobWeekTests {
         if minute.isMultiple(of: 17) || minute.isMultiple(of: 5) && run.attempt == 1 { throw Broken() }
     }
 
-    /// `make test-all` simulates a day, and `make test` three hours. A week takes too long for them: set `REDLOCK_JOB_DAYS=7`, and
-    /// run `swift test --filter JobWeekTests`.
-    @Test("never runs twice at once, and each run is done once, or is reported as failed or skipped")
+    /// CI simulates six hours. For a week, run `REDLOCK_JOB_DAYS=7 REDLOCK_SLOW_TESTS=yes swift test --filter JobWeekTests`.
+    @Test(
+        "never runs twice at once, and each run is done once, or is reported as failed or skipped",
+        .slow("simulates hundreds of runs"))
     func week() async throws {
         let days = unsafe getenv("REDLOCK_JOB_DAYS").flatMap { unsafe Int64(String(cString: $0)) }
-        let minutes = days.map { $0 * 1_440 } ?? (isThorough ? 1_440 : 180)
+        let minutes = days.map { $0 * 1_440 } ?? 360
         let nodes = InMemoryNodes(3, clock: clock)
         func start() throws -> JobInstance {
             try JobInstance(on: nodes, schedule: .every(.seconds(60)), events: events, body: body)

@@ -37,10 +37,10 @@ struct SimulationTests {
         }
     }
 
-    @Test("holds with tolerated seeds, and grants locks in them")
+    @Test("holds with tolerated seeds, and grants locks in them", .slow("sweeps in a debug build"))
     func smallSweep() {
         var tally = SweepTotals()
-        for seed in seeds(0..<30, quick: 10) {
+        for seed: UInt64 in 0..<30 {
             Sweep.run(FaultSchedule(random: seed, profile: .tolerated), into: &tally)
         }
         #expect(
@@ -51,20 +51,10 @@ struct SimulationTests {
         #expect(!tally.isVacuous)
     }
 
-    @Test("has no violation without a broken assumption", arguments: Profile.allCases)
-    func everyProfile(profile: Profile) {
-        var tally = SweepTotals()
-        for seed in seeds(1_000..<1_002, quick: 1) {
-            Sweep.run(FaultSchedule(random: seed, profile: profile), into: &tally)
-        }
-        #expect(
-            tally.violated.isEmpty, "\(tally.violated.first.map { "seed \($0.schedule.seed): \($0.violation)" } ?? "")")
-    }
-
-    @Test("shows overlaps if assumptions are broken, and names the assumption")
+    @Test("shows overlaps if assumptions are broken, and names the assumption", .slow("sweeps in a debug build"))
     func chaosBreaks() {
         var tally = SweepTotals()
-        for seed in seeds(0..<30, quick: 10) { Sweep.run(FaultSchedule(random: seed, profile: .chaos), into: &tally) }
+        for seed: UInt64 in 0..<30 { Sweep.run(FaultSchedule(random: seed, profile: .chaos), into: &tally) }
         #expect(!tally.inconclusive.isEmpty)
         #expect(tally.inconclusive.allSatisfy { $0.violation.excuse != nil })
     }

@@ -11,20 +11,6 @@ import Testing
 /// Compares the simulator's answers with something that is not the simulator.
 @Suite("The simulator's answers are true")
 struct TruthTests {
-    /// Outages of length d that begin at random, every T on average, leave a node up with the probability e^(-d/T). The formula
-    /// knows no quarantine, so this is the textbook lock. It gives 74.1, 83.3 and 88.7 %.
-    @Test("availability follows the binomial formula", arguments: isThorough ? [1, 3, 5] : [3])
-    func binomial(nodes: Int) async throws {
-        let columns = try await Simulator().experiment(
-            "--nodes \(nodes) --lock textbook --clients 1 --rate 1/20s --every '100s kill node each for 30s' --duration 1h --seeds 12"
-        )
-        let up = exp(-30.0 / 100)
-        let expected = (0..<1 << nodes).map(\.nonzeroBitCount).filter { $0 > nodes / 2 }
-            .map { 100 * pow(up, Double($0)) * pow(1 - up, Double(nodes - $0)) }.reduce(0, +)
-        let measured = try #require(columns["availability_percent"]?.first.flatMap(Double.init))
-        #expect(abs(measured - expected) < 2.5)
-    }
-
     @Test("a job survives the outage of 20 s that the guarantee states, and none as long as its TTL")
     func outage() async throws {
         let columns = try await Simulator().experiment(
