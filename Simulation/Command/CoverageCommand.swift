@@ -6,10 +6,12 @@ enum CoverageCommand {
     static let subcommand = Subcommand(
         "coverage", operands: "[FILE...]", summary: "checks that the default settings exercise every invariant",
         options: [.init("seeds", value: .text("N"), help: "most seeds of each profile (100)")],
-        run: {
-            try run(
-                scenarios: try DescriptionLines.scenarios($0), seeds: $0.number("seeds", 0...1_000_000, otherwise: 100)
-            ).rawValue
+        run: { arguments in
+            let scenarios = try arguments.words(atMost: 10_000).map { file in
+                try Scenario(file, description: DescriptionLines(arguments, file: file, options: []).description())
+            }
+            return try run(scenarios: scenarios, seeds: arguments.number("seeds", 0...1_000_000, otherwise: 100))
+                .rawValue
         })
 
     private static func run(scenarios: [Scenario], seeds: Int) -> ExitCode {

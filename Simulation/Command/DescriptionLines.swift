@@ -23,7 +23,11 @@ struct DescriptionLines {
         let overridden = Set(given.flatMap { [RunDescription.setting(of: $0), "expect"] }).subtracting(
             FaultDescription.timings)
         let text = try (file ?? arguments.words(atMost: 1).first).map(Self.text) ?? ""
-        lines = RunDescription.lines(in: text).filter { !overridden.contains(RunDescription.setting(of: $0)) } + given
+        let own = RunDescription.lines(in: text)
+        if !given.isEmpty, own.contains(where: { $0.name == "expect" }) {
+            Console.say("The options change the file's run, so its expectations are not checked.")
+        }
+        lines = own.filter { !overridden.contains(RunDescription.setting(of: $0)) } + given
     }
 
     /// Each file that the command names, with the command's options.

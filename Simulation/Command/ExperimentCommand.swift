@@ -1,4 +1,6 @@
 import RedlockCommandSupport
+import RedlockLive
+import RedlockPlatform
 import RedlockSimulation
 
 /// `experiment`: runs a description many times for each value of one or two settings.
@@ -20,12 +22,12 @@ enum ExperimentCommand {
                 help: "write results.csv, charts, timelines and index.html into this folder"),
             .jobs,
         ] + RunDescription.options,
-
         notes: """
             \(DescriptionLines.help)
 
             Example:
-                redlock-sim experiment --vary nodes=1,3,5 --vary lock=textbook,swift-redlock \\
+                redlock-sim experiment --vary nodes=1,3,5 \\
+                    --vary lock=textbook,swift-redlock \\
                     --every '30s kill node any for 2s' --duration 2m --out results
             """,
         run: { try await run($0).rawValue })
@@ -40,20 +42,16 @@ enum ExperimentCommand {
         let experiment = try Experiment(lines.description(), axes: axes, seeds: seeds)
         let jobs = try RedlockSim.jobs(arguments)
         // Before the runs, which may take hours.
-        try arguments.value("out").map(File.makeFolder)
+        if let folder = arguments.value("out") {
+            try File.makeFolder(folder)
+            File.remove(in: folder, where: ExperimentResult.isOutput)
+        }
         Console.say(experiment.setup + [""])
 
-        Interruption.watch()
-        let samples = try await Parallel.run(
-            count: experiment.runs, of: "runs", jobs: jobs, start: [Experiment.Sample](),
-            work: { number, samples in
-                samples.append(try experiment.run(number))
-                return !Interruption.isWanted
-            }, add: { $0 += $1 })
+        let samples = try sample(experiment, jobs: jobs)
         let result = ExperimentResult(experiment, samples: samples)
         Console.say(result.lines)
         if let folder = arguments.value("out"), !result.rows.isEmpty {
-            File.remove(in: folder, where: ExperimentResult.isOutput)
             for file in result.files { try File.write(file.text, to: "\(folder)/\(file.name)") }
             _ = try await Parallel.map(count: result.rows.count, of: "timelines", jobs: jobs) { index in
                 try result.timeline(of: result.rows[index]).map { try File.write($0.text, to: "\(folder)/\($0.name)") }
@@ -61,5 +59,24 @@ enum ExperimentCommand {
             Console.say("Charts, timelines and CSV: \(folder)/index.html")
         }
         return result.hasBug ? .safety : Interruption.isWanted ? .inconclusive : .asExpected
+    }
+
+    /// Performs all runs. After Ctrl-C it returns the finished ones at once, because a run under way may take minutes.
+    private static func sample(_ experiment: Experiment, jobs: Int) throws -> [Experiment.Sample] {
+        let results = Monitor<[Result<Experiment.Sample, any Error>]>([])
+        Interruption.watch()
+        try startThread {
+            onThreads(jobs, count: experiment.runs) { number in
+                guard !Interruption.isWanted else { return }
+                let result = Result { try experiment.run(number) }
+                results.update { $0.append(result) }
+            }
+        }
+        while !Interruption.isWanted, case let done = results.update({ $0.count }), done < experiment.runs {
+            Console.progress("\(done) of \(experiment.runs) runs")
+            results.wait(atMost: 100 * Format.millisecond) { $0.count == experiment.runs ? () : nil }
+        }
+        Console.endProgress()
+        return try results.update { $0 }.map { try $0.get() }
     }
 }

@@ -1,6 +1,5 @@
 import RedlockCommandSupport
 import RedlockHost
-internal import RedlockJSON
 import RedlockPlatform
 
 /// Reads and writes whole files, and lists folders.

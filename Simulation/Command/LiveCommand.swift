@@ -16,10 +16,9 @@ enum LiveCommand {
                 Option("jobs", value: .text("J"), help: "concurrent runs of several files (4)"), .stretch,
                 Option("compose", value: .input("FILE"), help: "use the running cluster of this compose file"), .tls,
             ].under("Real servers"),
-
         notes: """
             It starts its own servers on this machine, so redis-server must be installed.
-            docs/guides/adapters.md has the protocol of --client.
+            The project's guide to adapters has the protocol of --client.
 
             Example:
                 redlock-sim live --nodes 1 --at '5s restart node 1' --duration 15s

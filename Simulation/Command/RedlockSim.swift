@@ -31,7 +31,6 @@ enum RedlockSim {
         if mutant.isPatch { try LibraryCopy.requirePatches() }
         return mutant
     }
-
 }
 
 /// Options that several subcommands take.

@@ -15,7 +15,7 @@ enum RunCommand {
             Examples:
                 redlock-sim run --nodes 1 --workload job --at '10s failover node 1 for 20s'
                 redlock-sim run --rate 50/s --every '20s kill node any for 5s' --html a.html
-              redlock-sim run kleppmann-pause --fencing on
+                redlock-sim run kleppmann-pause --fencing on
             """,
         run: { arguments in
             try (arguments.operands.count > 1 ? check(DescriptionLines.scenarios(arguments)) : run(arguments)).rawValue

@@ -24,5 +24,4 @@ enum ShrinkCommand {
                 + "\(Format.count(schedule.faults.count, "fault")):\n  redlock-sim run \(output)")
         return .asExpected
     }
-
 }

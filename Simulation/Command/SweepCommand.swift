@@ -60,5 +60,4 @@ enum SweepCommand {
             add: { $0.add($1) })
         return SweepReport(description: description, totals: totals, elapsed: begin.duration(to: .now))
     }
-
 }

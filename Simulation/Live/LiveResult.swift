@@ -28,5 +28,4 @@ package struct LiveResult: Sendable {
         self.lateness = lateness
         self.isInterrupted = isInterrupted
     }
-
 }

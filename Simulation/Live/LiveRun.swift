@@ -237,5 +237,4 @@ package final class LiveRun {
     func fail(_ error: any Error) {
         failure.withLock { if $0 == nil { $0 = LiveError("\(error)") } }
     }
-
 }

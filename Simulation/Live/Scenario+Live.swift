@@ -27,5 +27,4 @@ extension RunDescription {
     package func differences(in result: LiveResult) -> [String] {
         expectations.filter { $0.mark.map(Self.visible.contains) ?? true }.differences(in: result.outcome)
     }
-
 }

@@ -36,9 +36,9 @@ struct CompletionTests {
         #expect(try await bash(["redlock", "run", "--ttl", ""]) == [""])
         #expect(try await bash(["redlock", "completion", "z"]) == ["zsh"])
         #expect(try await bash(["redlock", "help", "ru"]) == ["run"])
-        #expect(try await bash(["redlock-sim", "run", "--profile", "t"]) == ["tolerated"])
+        #expect(try await bash(["redlock-sim", "sweep", "--profile", "t"]) == ["tolerated"])
         // bash splits --profile=t into these words.
-        #expect(try await bash(["redlock-sim", "run", "--profile", "=", "t"]) == ["tolerated"])
+        #expect(try await bash(["redlock-sim", "sweep", "--profile", "=", "t"]) == ["tolerated"])
         #expect(try await bash(["redlock-sim", "mutants", "late-rec"]) == ["late-reclaim"])
     }
 
@@ -61,8 +61,8 @@ struct CompletionTests {
             ("redlock ", [run.summary]), ("redlock run --n", [help("node-timeout")]),
             ("redlock completion ", ["bash", "fish", "zsh"]), ("redlock run -w", [help("wait")]),
             ("redlock run -v -", [help("conflict-exit-code")]), ("redlock run r -- printe", ["printenv"]),
-            ("redlock-sim run --profile ", ["amnesia", "tolerated"]),
-            ("redlock-sim scenario gc-", ["gc-pause-before-check"]),
+            ("redlock-sim sweep --profile ", ["amnesia", "tolerated"]),
+            ("redlock-sim mutants late-rec", ["late-reclaim"]),
         ])
     func zsh(_ line: String, _ shown: [String]) async throws {
         let script = """
@@ -113,10 +113,10 @@ struct CompletionTests {
         #expect(try await fish("redlock help --js") == [])
         // fish has its own quoting.
         #expect(try await fish("redlock run --wai") == ["--wait\t\(Self.help("wait"))"])
-        let profiles = try await fish("redlock-sim run --profile to")
+        let profiles = try await fish("redlock-sim sweep --profile to")
         #expect(profiles.count == 1 && profiles[0].hasPrefix("tolerated"))
-        #expect(try await fish("redlock-sim run --profile=to").first?.hasPrefix("--profile=tolerated") == true)
-        #expect(try await fish("redlock-sim scenario happy") == ["happy-path"])
+        #expect(try await fish("redlock-sim sweep --profile=to").first?.hasPrefix("--profile=tolerated") == true)
+        #expect(try await fish("redlock-sim mutants late-rec") == ["late-reclaim"])
     }
 
     @Test(

@@ -66,7 +66,9 @@ struct DescriptionTests {
             ("run --locks 10001 --rate 1", "to 10000"),
             ("experiment --at '1s kill node 1' --vary for=1s --vary kill.for=2s", "for different things"),
             ("run --profile chaos --latency 150ms --node-timeout 10ms", "needs its own value"),
-            ("run --ttl 10", "with a unit"), ("run --ttl 1s --ttl 2s", "twice"),
+            ("run --ttl 10", "with a unit"), ("run --at '9s client 1 acquires' --duration 2s", "raise --duration"),
+            ("run --lock textbook --at '1s break client 1'", "need --lock swift-redlock"),
+            ("run --ttl 1s --ttl 2s", "twice"),
             ("run --lock fast", "swift-redlock or textbook"),
             ("run --at '1s kill node 0'", "from 1 to 5"),
             ("run --nodes 3 --every '20h kill node 4' --duration 1s", "from 1 to 3"),
@@ -145,6 +147,12 @@ struct DescriptionTests {
         #expect(try await simulator(Simulator.printedRun(in: text)).text.contains("Two clients held"))
     }
 
+    @Test("a script does not wait for the end of a fault that lasts for ever")
+    func endlessFault() throws {
+        let lines = [("at", "0s kill node 5"), ("at", "0s client 1 acquires"), ("duration", "10s")]
+        #expect(try RunDescription(lines).schedule().stopAt == 10 * Format.second)
+    }
+
     @Test("a fault hits whoever holds the lock then, or nobody")
     func holder() throws {
         let text =
@@ -200,5 +208,14 @@ struct DescriptionTests {
             spans.map { "\($0.lane) \($0.kind) \($0.from / Format.second)-\($0.to / Format.second)" } == [
                 "node 1 key 0-10", "node 1 key 30-60", "client 1 lease 0-60", "node 1 quarantine 30-66",
             ])
+    }
+
+    @Test("Ctrl-C keeps the finished rows of an experiment, and does not wait for a long run")
+    func interrupted() async throws {
+        let simulator = try Simulator()
+        try await simulator(
+            "experiment --rate 10/s --vary duration=1s,5h --seeds 1 --jobs 2 --out out & "
+                + "until [ -d out ]; do sleep 0.1; done; sleep 8; kill -INT $!; wait")
+        #expect(simulator.folder.text(of: "out/results.csv")?.split(separator: "\n").count == 2)
     }
 }

@@ -70,6 +70,23 @@ struct FidelityTests {
         #expect(schedules.contains { $0.options.maximumAttempts > 0 && marks($0).contains(.attemptsSpent) })
         #expect(schedules.count { $0.options.otherExtensions > 0 } > 10)
     }
+}
+
+@Suite("A simulated node that is short of memory")
+struct MemoryTests {
+    private static func node() -> SimulatedNode {
+        var node = SimulatedNode(clock: Clock(reading: 0), resources: 2)
+        var generator: any RandomNumberGenerator = Randomness(seed: 1, purpose: .engine)
+        for (resource, milliseconds) in [(0, 9_000), (1, 3_000)] as [(Int, Int64)] {
+            var command = Command(
+                .verb(.acquire(milliseconds: milliseconds, .fenced(proposedToken: 5))),
+                key: SimulatedNode.key(of: resource),
+                ownerID: OwnerID(using: &generator))
+            command.scriptMode = .source
+            _ = node.execute(command, attempt: 0, connection: 0, at: 0)
+        }
+        return node
+    }
 
     @Test("volatile eviction policies do not evict fencing counters", arguments: Fault.EvictionPolicy.allCases)
     func policies(policy: Fault.EvictionPolicy) {

@@ -12,7 +12,7 @@ struct Simulator {
 
     @discardableResult
     func callAsFunction(_ arguments: String) async throws -> ChildProcess.Outcome {
-        let line = "cd '\(folder.path)' && '\(Workplace.program)' \(arguments)"
+        let line = "cd '\(folder.path)' || exit; '\(Workplace.program)' \(arguments)"
         defer { withExtendedLifetime(folder) {} }
         return try await onOwnThread { try ChildProcess.run(["sh", "-c", line]) }
     }

@@ -196,7 +196,8 @@ extension Clients {
     /// Adds a quarantine to the trace. The report has its end for requests, and jobs may wait longer.
     private func trace(_ report: Report, client: Int, timeline: inout Timeline) {
         guard case .quarantined(let index, var quarantine) = report else { return }
-        if case .dataLoss(let cause) = quarantine.reason, options.runsJobs(client) {
+        if options.runsJobs(client) {
+            let cause: NodeRecord.Cause = if case .dataLoss(let cause) = quarantine.reason { cause } else { .lostData }
             quarantine.until = quarantine.since + options.quarantineTimes(of: client).length(after: cause, for: .job)
         }
         timeline.trace(

@@ -66,7 +66,6 @@ struct Cluster: Sendable {
         let ownerIDs = nodes.compactMap { $0.stored.live(resource, at: $0.clock.reading(at: time))?.ownerID }
         return ownerIDs.max { one, other in ownerIDs.count { $0 == one } < ownerIDs.count { $0 == other } }
     }
-
 }
 
 // MARK: - Messages

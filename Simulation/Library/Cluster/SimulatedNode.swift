@@ -101,7 +101,6 @@ package struct SimulatedNode: Sendable {
 
 extension StoredKeys.Entry {
     var attempt: Int32 { origin.attempt }
-
 }
 
 // MARK: - Commands

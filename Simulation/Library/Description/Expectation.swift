@@ -18,9 +18,9 @@ package struct Expectation: Sendable {
 
     static let manual = """
         What to expect of a run:
-          --expect held                 no check fails; or outside-guarantee
-          --expect overlap              this check fails; or stale-write
-          --expect 'grants 2'           so many locks are granted; or `losses N`
+            --expect held                 no check fails; or outside-guarantee
+            --expect overlap              this check fails; or stale-write
+            --expect 'grants 2'           so many locks are granted; or `losses N`
         """
 
     let text: String

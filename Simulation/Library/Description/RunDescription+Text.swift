@@ -35,6 +35,7 @@ extension RunDescription {
 extension FaultSchedule {
     /// A file that gives this schedule. It has only the settings that make a difference.
     package var text: String {
+        let script = script.filter { $0.at <= stopAt }
         var description = RunDescription()
         description.settings = allSettings
         description.faults = faults.map { FaultDescription($0, in: options) }

@@ -79,6 +79,14 @@ extension RunDescription {
         let faults = try withFixedFaults().faults.map { try $0.fault(in: schedule.options) }
         schedule.faults = faults.flatMap { Self.ending($0, atNextRestartIn: faults) }
         schedule.script = try steps.map { try $0.step(in: schedule.options) }.sorted { $0.at < $1.at }
+        if let late = try steps.first(where: { try $0.time() > schedule.stopAt }) {
+            throw UsageError("--at '\(late.text)' is after the end of the run; raise --duration")
+        }
+        let needsLibrary =
+            faults.contains { $0.kind == .clientBreak } || schedule.script.contains { $0.maximumHold > 0 }
+        guard schedule.options.lock == .library || !needsLibrary else {
+            throw UsageError("`break` and `max-hold` need --lock swift-redlock")
+        }
         return schedule
     }
 

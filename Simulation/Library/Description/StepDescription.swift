@@ -6,11 +6,13 @@ struct StepDescription: Sendable {
 
     static let manual = """
         With steps, clients do only what the script says:
-          --at '1s client 1 acquires'   takes lock N, ttl TIME, wait TIME, renew on|off,
-                                        max-hold TIME and attempts N
-          --at '2s client 1 writes'     checks its lease, and writes `after TIME`
-          --at '3s client 1 extends'    takes ttl TIME
-          --at '4s client 1 releases'   or `cancels`, while it waits
+            --at '1s client 1 acquires'   takes lock N, ttl TIME, wait TIME,
+                                          renew on|off, max-hold TIME, attempts N
+            --at '2s client 1 writes'     checks its lease, and writes `after TIME`
+            --at '3s client 1 extends'    takes ttl TIME
+            --at '4s client 1 releases'   or `cancels`, while it waits
+        A client has one request at a time. While it waits or holds a lock, it skips
+        `acquires`; without a lock, it skips `writes`, `extends` and `releases`.
         """
 
     private static let parameters: [Step.Action: [String]] = [

@@ -9,7 +9,8 @@ extension ExperimentResult {
     /// Whether some experiment writes a file of this name.
     package static func isOutput(_ name: String) -> Bool {
         let charts = (symptoms.map(\.column) + Metric.all.map(\.column)).map { $0 + ".svg" }
-        return charts.contains(name) || name.wholeMatch(of: /timeline-\d+\.html/) != nil
+        return (charts + ["results.csv", "index.html"]).contains(name)
+            || name.wholeMatch(of: /timeline-\d+\.html/) != nil
     }
 
     /// Shrinks the example of a cell, and draws it; nil if nothing went wrong there.

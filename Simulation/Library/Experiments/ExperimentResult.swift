@@ -28,11 +28,12 @@ package struct ExperimentResult: Sendable {
 
     static let symptoms: [Symptom] = [.overlap, .lostLock, .staleWrite, .failedRequest, .unfinishedOutage, .bug]
 
-    /// - Parameter samples: Those of all runs, or of the first ones. Only a cell that is complete gets a row.
+    /// - Parameter samples: Those of all runs, or of some. The rows end before the first cell that is not complete.
     package init(_ experiment: Experiment, samples: [Experiment.Sample]) {
         self.experiment = experiment
         let sorted = samples.sorted { $0.number < $1.number }
-        rows = experiment.cells.prefix(samples.count / experiment.seeds).enumerated().map { index, cell in
+        let complete = sorted.enumerated().prefix { $0 == $1.number }.count
+        rows = experiment.cells.prefix(complete / experiment.seeds).enumerated().map { index, cell in
             Row(
                 values: cell.values, samples: Array(sorted.dropFirst(index * experiment.seeds).prefix(experiment.seeds))
             )

@@ -36,5 +36,4 @@ extension FaultSchedule {
     }
 
     private static func time(_ milliseconds: Double) -> Int64 { Int64(milliseconds * 1_000) * 1_000 }
-
 }

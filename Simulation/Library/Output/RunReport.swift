@@ -31,6 +31,10 @@ package struct RunReport: Sendable {
                 waits && measured.declinedRequests > 0,
                 "\(Format.count(measured.declinedRequests, "request")) timed out behind a holder"
             ),
+            (
+                !waits && measured.unansweredRequests > schedule.options.clients && schedule.options.load != nil,
+                "\(measured.unansweredRequests) requests got no answer"
+            ),
             (measured.requests == 0, "no client made a request"),
         ].filter(\.0).map(\.1)
         let hasSurvived = holder != "holder" && measured.lostLocks == 0 && !measured.latencies.isEmpty

@@ -114,7 +114,7 @@ struct TextbookLock {
         round += 1
         start = now
         votes = []
-        deadline = now + nodeTimeout
+        deadline = next == .extending ? min(now + nodeTimeout, validUntil) : now + nodeTimeout
         return [.broadcast(verb)]
     }
 

@@ -44,5 +44,4 @@ struct ObstacleTests {
         schedule.options.maximumHolds = 1
         #expect(schedule.obstacle != nil)
     }
-
 }

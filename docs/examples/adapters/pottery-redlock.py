@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """The Redlock of pottery: redlock-sim live --client ./pottery-redlock.py"""
-import contextlib, json, logging, os, sys, threading
+import contextlib, json, logging, os, sys, threading, time
 from pottery import ExtendUnlockedLock, PrimitiveError, QuorumIsImpossible, Redlock
 from redis import Redis
 
 logging.disable()
+# As in its README, but with the timeout that Redlock needs.
 servers = {Redis.from_url(url, socket_timeout=0.5) for url in os.environ["REDLOCK_NODES"].split(",")}
 released = {}
 
@@ -14,21 +15,25 @@ def say(event, **fields):
     os.write(1, json.dumps({"event": event, **fields}).encode() + b"\n")
 
 
+def valid_ms(start, ttl_ms):
+    return int(ttl_ms * 0.99 - (time.monotonic() - start) * 1000)
+
+
 def hold(op, id, key, ttl_ms, wait_ms, renew):
     # pottery puts "redlock:" before each key, and allows only three extensions by default.
     lock = Redlock(key=key.removeprefix("redlock:"), masters=servers, auto_release_time=ttl_ms / 1000,
                    num_extensions=sys.maxsize, raise_on_redis_errors=True)
-    valid_ms = ttl_ms * 99 // 100
     try:
         if not (lock.acquire(timeout=wait_ms / 1000) if wait_ms else lock.acquire(blocking=False)):
             return say("busy", id=id)
+        say("granted", id=id, valid_ms=int(lock.locked() * 1000))
     except QuorumIsImpossible:
         return say("failed", id=id)
-    say("granted", id=id, valid_ms=valid_ms)
     while not released[id].wait(ttl_ms / 3000 if renew else None):
         try:
+            start = time.monotonic()
             lock.extend()
-            say("renewed", id=id, valid_ms=valid_ms)
+            say("renewed", id=id, valid_ms=valid_ms(start, ttl_ms))
         except ExtendUnlockedLock:
             say("lost", id=id)
             break

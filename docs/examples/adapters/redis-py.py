@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The lock of redis-py, on one server: redlock-sim live --nodes 1 --client ./redis-py.py"""
-import contextlib, json, os, sys, threading
+import contextlib, json, os, sys, threading, time
 from redis import Redis
 from redis.exceptions import LockNotOwnedError, RedisError
 from urllib.parse import urlparse
@@ -8,7 +8,7 @@ from urllib.parse import urlparse
 if "," in os.environ["REDLOCK_NODES"]:
     sys.exit("redis-py locks on one server: use --nodes 1")
 url = urlparse(os.environ["REDLOCK_NODES"])
-server = Redis(url.hostname, url.port)
+server = Redis(url.hostname, url.port)  # As in its README. Unlike from_url, this retries after connection errors.
 released = {}
 
 
@@ -17,19 +17,23 @@ def say(event, **fields):
     os.write(1, json.dumps({"event": event, **fields}).encode() + b"\n")
 
 
+def valid_ms(start, ttl_ms):
+    return int(ttl_ms * 0.99 - (time.monotonic() - start) * 1000)
+
+
 def hold(op, id, key, ttl_ms, wait_ms, renew):
     lock = server.lock(key, timeout=ttl_ms / 1000)
-    valid_ms = ttl_ms * 99 // 100
     try:
         if not lock.acquire(blocking=wait_ms > 0, blocking_timeout=wait_ms / 1000):
             return say("busy", id=id)
+        say("granted", id=id, valid_ms=valid_ms(time.monotonic(), server.pttl(key)))
     except RedisError:
         return say("failed", id=id)
-    say("granted", id=id, valid_ms=valid_ms)
     while not released[id].wait(ttl_ms / 3000 if renew else None):
         try:
+            start = time.monotonic()
             lock.reacquire()
-            say("renewed", id=id, valid_ms=valid_ms)
+            say("renewed", id=id, valid_ms=valid_ms(start, ttl_ms))
         except LockNotOwnedError:
             return say("lost", id=id)
         except RedisError:
