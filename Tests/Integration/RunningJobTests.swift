@@ -4,7 +4,7 @@ import RedlockServers
 import RedlockTestSupport
 import Testing
 
-/// The table of the README: what a running job and a service see when their servers restart or fail over. Neither has any options.
+/// The table of topologies.md: what a running job and a service see when their servers restart or fail over. Neither has any options.
 @Suite("A running job and a service with default settings")
 struct RunningJobTests {
     enum Event: String, CaseIterable {
@@ -21,11 +21,11 @@ struct RunningJobTests {
         var failsRequests: Bool { self == .latePromotion || self == .slot }
     }
 
-    @Test("The README has a row for each event")
-    func readme() {
-        let rows = TextFile.lines(of: "README.md")
+    @Test("The page has a row for each event")
+    func page() {
+        let rows = TextFile.lines(of: "docs/operations/topologies.md")
         for event in Event.allCases {
-            let start = "| \(event.rawValue) | keeps it | \(event.failsRequests ? "**fail**" : "wait")"
+            let start = "| \(event.rawValue) | keeps its lock | \(event.failsRequests ? "**fail**" : "wait")"
             #expect(rows.contains { $0.hasPrefix(start) })
         }
     }
