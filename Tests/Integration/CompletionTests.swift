@@ -36,9 +36,9 @@ struct CompletionTests {
         #expect(try await bash(["redlock", "run", "--ttl", ""]) == [""])
         #expect(try await bash(["redlock", "completion", "z"]) == ["zsh"])
         #expect(try await bash(["redlock", "help", "ru"]) == ["run"])
-        #expect(try await bash(["redlock-sim", "sweep", "--profile", "t"]) == ["tolerated"])
-        // bash splits --profile=t into these words.
-        #expect(try await bash(["redlock-sim", "sweep", "--profile", "=", "t"]) == ["tolerated"])
+        #expect(try await bash(["redlock-sim", "run", "--workload", "l"]) == ["leader"])
+        // bash splits --workload=l into these words.
+        #expect(try await bash(["redlock-sim", "run", "--workload", "=", "l"]) == ["leader"])
         #expect(try await bash(["redlock-sim", "mutants", "late-rec"]) == ["late-reclaim"])
     }
 
@@ -61,7 +61,7 @@ struct CompletionTests {
             ("redlock ", [run.summary]), ("redlock run --n", [help("node-timeout")]),
             ("redlock completion ", ["bash", "fish", "zsh"]), ("redlock run -w", [help("wait")]),
             ("redlock run -v -", [help("conflict-exit-code")]), ("redlock run r -- printe", ["printenv"]),
-            ("redlock-sim sweep --profile ", ["amnesia", "tolerated"]),
+            ("redlock-sim run --workload ", ["requests", "leader"]),
             ("redlock-sim mutants late-rec", ["late-reclaim"]),
         ])
     func zsh(_ line: String, _ shown: [String]) async throws {
@@ -113,9 +113,9 @@ struct CompletionTests {
         #expect(try await fish("redlock help --js") == [])
         // fish has its own quoting.
         #expect(try await fish("redlock run --wai") == ["--wait\t\(Self.help("wait"))"])
-        let profiles = try await fish("redlock-sim sweep --profile to")
-        #expect(profiles.count == 1 && profiles[0].hasPrefix("tolerated"))
-        #expect(try await fish("redlock-sim sweep --profile=to").first?.hasPrefix("--profile=tolerated") == true)
+        let workloads = try await fish("redlock-sim run --workload lea")
+        #expect(workloads.count == 1 && workloads[0].hasPrefix("leader"))
+        #expect(try await fish("redlock-sim run --workload=lea").first?.hasPrefix("--workload=leader") == true)
         #expect(try await fish("redlock-sim mutants late-rec") == ["late-reclaim"])
     }
 
