@@ -61,7 +61,7 @@ struct CompletionTests {
             ("redlock ", [run.summary]), ("redlock run --n", [help("node-timeout")]),
             ("redlock completion ", ["bash", "fish", "zsh"]), ("redlock run -w", [help("wait")]),
             ("redlock run -v -", [help("conflict-exit-code")]), ("redlock run r -- printe", ["printenv"]),
-            ("redlock-sim run --workload ", ["requests", "leader"]),
+            ("redlock-sim run --workload ", ["leader", "requests"]),
             ("redlock-sim mutants late-rec", ["late-reclaim"]),
         ])
     func zsh(_ line: String, _ shown: [String]) async throws {

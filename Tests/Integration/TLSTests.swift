@@ -197,7 +197,7 @@ struct TLSTests {
     func missing() throws {
         let error = #expect(throws: RedlockError.self) { try Redlock(nodes: ["rediss://localhost"]) }
         #expect(error?.code == .invalidArgument)
-        #expect(error?.message.contains("--traits TLS") == true)
+        #expect(error?.message.contains(#"traits: ["TLS"]"#) == true)
     }
 }
 #endif
