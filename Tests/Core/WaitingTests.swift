@@ -59,13 +59,15 @@ import Testing
         }
     }
 
-    @Test("A waiter asks all nodes at once when one notifies it, and not when another waiter is notified")
+    @Test(
+        "A waiter asks all nodes at once when one of the refusing quorum notifies it, and not when another waiter is notified"
+    )
     func notified() throws {
         try waiting { script, lock in
             let (before, order) = (script.asked, try #require(script.lastAcquire?.entry?.order))
-            script.tell(2, .turn(WaitQueue.Order(arrival: .seconds(1))))
+            script.tell(1, .turn(WaitQueue.Order(arrival: .seconds(1))))
             #expect(script.asked == before)
-            script.tell(2, .turn(order))
+            script.tell(1, .turn(order))
             #expect(script.asked == before.map { $0 + 1 } && script.lastAcquire?.entry?.order == order)
             script.run()
             #expect(script.isGranted(lock))

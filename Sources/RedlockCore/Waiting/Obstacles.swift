@@ -50,6 +50,12 @@ struct Obstacles: Sendable {
         (owners.map(\.nodes) + [queued]).contains { quorum.isMetInOneList(by: $0.union(others)) }
     }
 
+    /// If one client has a quorum, the nodes that have the key of another. Those keys are of attempts that are about to be released.
+    func strayKeys(_ quorum: Quorum) -> NodeSet {
+        guard let holder = owners.first(where: { quorum.isMet(by: $0.nodes) }) else { return NodeSet() }
+        return owners.reduce(NodeSet()) { $0.union($1.nodes) }.subtracting(holder.nodes)
+    }
+
     /// Whether the refusals show that the request cannot have the lock now.
     func areConclusive(_ tally: Tally, quorum: Quorum) -> Bool {
         haveQuorum(quorum) && !freePermits.mayHaveQuorum(quorum, unknown: tally.votes.count - tally.declined.count)

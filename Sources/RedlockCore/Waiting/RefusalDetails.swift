@@ -12,8 +12,8 @@ struct RefusalDetails: Sendable {
     private var splits: UInt8 = 0
     /// The nodes that have notified the request while they were being asked.
     private var notified = NodeSet()
-    /// Whether a notification makes the next attempt earlier.
-    private var awaitsNotification = false
+    /// The nodes whose notification makes the next attempt earlier.
+    private var awaited = NodeSet()
 
     /// Forgets the last attempt, but not what several attempts in a row have shown.
     mutating func beginAttempt(isExplained: Bool) {
@@ -98,17 +98,19 @@ extension RefusalDetails {
             return now
                 + Rules.splitDelay(after: splits, roundTrip: now - attempt.start, atMost: fallback, random: random)
         }
-        guard notified.intersection(attempt.tally.refused).isEmpty else { return now }
-        awaitsNotification = true
+        let blocking = attempt.tally.refused.subtracting(obstacles.strayKeys(context.policy.quorum))
+        guard notified.intersection(blocking).isEmpty else { return now }
+        awaited = blocking
         return min(obstacles.firstExpiry, now + Rules.fallbackDelay(fallback, random: random))
     }
 
     /// Notes that a node may be free. Returns whether to ask all nodes again.
     ///
-    /// That is so only if the node has refused the last attempt. Otherwise waiters would wake each other by releasing their attempts.
+    /// That is so only if the node has refused the last attempt, and not for a stray key. Otherwise waiters would wake each other by
+    /// releasing their attempts.
     mutating func receiveNotification(from node: Int, for machine: borrowing LockMachine) -> Bool {
         if machine.isAcquiring { notified.insert(node) }
-        return machine.state == .idle && awaitsNotification && machine.attempt.tally.refused.contains(node)
+        return machine.state == .idle && awaited.contains(node)
     }
 
     /// Chooses the permit for the next attempt.
