@@ -50,7 +50,7 @@ struct Obstacles: Sendable {
         (owners.map(\.nodes) + [queued]).contains { quorum.isMetInOneList(by: $0.union(others)) }
     }
 
-    /// If one client has a quorum, the nodes that have the key of another. Those keys are of attempts that are about to be released.
+    /// The nodes that refused because of a failed attempt of another waiter. Empty unless some client holds the lock on a quorum.
     func strayKeys(_ quorum: Quorum) -> NodeSet {
         guard let holder = owners.first(where: { quorum.isMet(by: $0.nodes) }) else { return NodeSet() }
         return owners.reduce(NodeSet()) { $0.union($1.nodes) }.subtracting(holder.nodes)

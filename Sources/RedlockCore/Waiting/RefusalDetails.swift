@@ -106,8 +106,8 @@ extension RefusalDetails {
 
     /// Notes that a node may be free. Returns whether to ask all nodes again.
     ///
-    /// That is so only if the node has refused the last attempt, and not for a stray key. Otherwise waiters would wake each other by
-    /// releasing their attempts.
+    /// Only the nodes that blocked the last attempt count. Otherwise waiters would wake each other by
+    /// releasing their failed attempts on the nodes that the holder lacks.
     mutating func receiveNotification(from node: Int, for machine: borrowing LockMachine) -> Bool {
         if machine.isAcquiring { notified.insert(node) }
         return machine.state == .idle && awaited.contains(node)
