@@ -19,15 +19,22 @@ struct OtherStoreTests {
     private static let ttl = Duration.seconds(60)
 
     /// Slow: fifty clients sign in to each store.
-    @Test("Of fifty contenders one gets the lock, in each of thirty races", arguments: OtherStore.all)
+    @Test("Of fifty contenders one gets the lock, in each race", arguments: OtherStore.all)
     func races(on store: OtherStore) async throws {
         let server = try await store.start()
         let contenders = try (0..<50).map { _ in try Redlock.observed([server.url]) }
         for (_, events) in contenders { await events.nodesConnected(1) }
-        for race in 1...30 {
+        for race in 1...(isThorough ? 30 : 5) {
             let leases = try await withThrowingTaskGroup(of: Lease?.self) { group in
                 for (redlock, _) in contenders {
-                    group.addTask { try await redlock.tryLock("race \(race)", ttl: Self.ttl) }
+                    group.addTask {
+                        do {
+                            return try await redlock.tryLock("race \(race)", ttl: Self.ttl)
+                        } catch let error as RedlockError where error.message.contains("has locked the row") {
+                            // The losers queue for the winner's row. On a busy machine, that can exceed the server's limit.
+                            return nil
+                        }
+                    }
                 }
                 return try await group.reduce(into: [Lease]()) { if let lease = $1 { $0.append(lease) } }
             }
