@@ -85,6 +85,23 @@ import Testing
         }
     }
 
+    @Test(
+        "A waiter is not woken by a node that refused for another owner than the holder, be it first or last to answer",
+        arguments: [0, 2])
+    func strayKey(node: Int) {
+        waiting { script, _ in
+            script.tell(0)
+            for _ in 1...2 {
+                script.refuseAll { $0 == node ? .refused(owner: OwnerID(number: 77)) : .refused(milliseconds: 60_000) }
+            }
+            let before = script.asked
+            script.tell(node)
+            #expect(script.asked == before)
+            script.tell(1)
+            #expect(script.asked == before.map { $0 + 1 })
+        }
+    }
+
     @Test("An entry lasts for two fallback delays and a margin, whatever the node timeout is")
     func lifetime() {
         waiting(remaining: 60_000, { $0.fallbackDelay = .seconds(1) }) { script, _ in

@@ -50,9 +50,9 @@ struct Obstacles: Sendable {
         (owners.map(\.nodes) + [queued]).contains { quorum.isMetInOneList(by: $0.union(others)) }
     }
 
-    /// The nodes that refused because of a failed attempt of another waiter. Empty unless some client holds the lock on a quorum.
+    /// The nodes whose key is not the holder's, usually because it is left from a failed attempt. Empty unless some client has a quorum.
     func strayKeys(_ quorum: Quorum) -> NodeSet {
-        guard let holder = owners.first(where: { quorum.isMet(by: $0.nodes) }) else { return NodeSet() }
+        guard let holder = owners.first(where: { quorum.isMetInOneList(by: $0.nodes) }) else { return NodeSet() }
         return owners.reduce(NodeSet()) { $0.union($1.nodes) }.subtracting(holder.nodes)
     }
 

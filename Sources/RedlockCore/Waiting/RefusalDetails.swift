@@ -12,7 +12,7 @@ struct RefusalDetails: Sendable {
     private var splits: UInt8 = 0
     /// The nodes that have notified the request while they were being asked.
     private var notified = NodeSet()
-    /// The nodes whose notification makes the next attempt earlier.
+    /// The nodes whose notification makes the next attempt earlier. A node that refuses after the decision is not added.
     private var awaited = NodeSet()
 
     /// Forgets the last attempt, but not what several attempts in a row have shown.
