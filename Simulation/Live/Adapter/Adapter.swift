@@ -100,6 +100,12 @@ final class Adapter: LockUnderTest {
                 #"each line must be a JSON object with an "event", and with whole numbers only; write logs to standard error"#
             )
         }
+        // A misspelt "valid_ms" would mean a lease without end, and the library would be blamed for the overlaps.
+        if case .object(let members) = message,
+            let unknown = members.first(where: { !["event", "id", "valid_ms"].contains($0.key) })
+        {
+            refuse("'\(unknown.key.excerpt())' is not a field; the fields are event, id and valid_ms")
+        }
         guard name != "pong" else {
             let isFirst = state.withLock { state in
                 state.pongs += 1

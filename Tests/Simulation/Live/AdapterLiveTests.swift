@@ -36,6 +36,7 @@ struct AdapterLiveTests {
             ("exit 3", "has exited"), ("sleep 600", "no ping"), ("echo hello; wait", "printed 'hello'"),
             ("cat /dev/zero", "JSON object"),
             (#"echo '{"event": "granted", "id": 9}'; wait"#, "the number of an acquire"),
+            (#"echo '{"event": "granted", "id": 1, "validMs": 5}'; wait"#, "'validMs' is not a field"),
         ])
     func broken(script: String, message: String) async throws {
         let simulator = try Simulator()
