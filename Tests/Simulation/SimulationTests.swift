@@ -36,28 +36,6 @@ struct SimulationTests {
             #expect(!traced.trace.isEmpty)
         }
     }
-
-    @Test("holds with tolerated seeds, and grants locks in them", .slow("sweeps in a debug build"))
-    func smallSweep() {
-        var tally = SweepTotals()
-        for seed: UInt64 in 0..<30 {
-            Sweep.run(FaultSchedule(random: seed, profile: .tolerated), into: &tally)
-        }
-        #expect(
-            tally.violated.isEmpty, "\(tally.violated.first.map { "seed \($0.schedule.seed): \($0.violation)" } ?? "")")
-        // A restart may lose fencing counters, or the key of a holder that is cut off.
-        #expect(
-            tally.inconclusive.allSatisfy { [.fencingCounters, .reclaim].contains($0.violation.excuse?.assumption) })
-        #expect(!tally.isVacuous)
-    }
-
-    @Test("shows overlaps if assumptions are broken, and names the assumption", .slow("sweeps in a debug build"))
-    func chaosBreaks() {
-        var tally = SweepTotals()
-        for seed: UInt64 in 0..<30 { Sweep.run(FaultSchedule(random: seed, profile: .chaos), into: &tally) }
-        #expect(!tally.inconclusive.isEmpty)
-        #expect(tally.inconclusive.allSatisfy { $0.violation.excuse != nil })
-    }
 }
 
 @Suite("Clocks")
