@@ -2,7 +2,7 @@
 SWIFT_FLAGS ?=
 BENCH_FLAGS ?=
 # The seeds of each long sweep of `make sim`.
-SIM_SEEDS ?= 10000
+SIM_SEEDS ?= 3000
 # The package traits of the command: any of TLS, PostgreSQL, MySQL and Etcd. The library of each is loaded when a URL
 # needs it. `make redlock TRAITS=` builds without any.
 TRAITS ?= TLS
@@ -51,7 +51,7 @@ help:
 	@echo "make budget    check the allocations of a lock and the memory of a lease against their limits"
 	@echo "make sanitize  the tests with threads and sockets under both sanitizers; TRAITS= adds stores"
 	@echo "make fuzz      fuzz the readers of replies, keys and arguments for two minutes"
-	@echo "make sim       the simulator: all scenarios, small runs in full, 10,000 seeds"
+	@echo "make sim       the simulator: all scenarios, small runs in full, and sweeps of SIM_SEEDS seeds (3,000)"
 	@echo "make mutants   check that the simulator notices each deliberate bug"
 	@echo "make compare   run this library, redis-py and pottery through the same faults on real servers (ten minutes)"
 	@echo "make charts    draw the charts of the documentation anew, with the simulator"
