@@ -160,18 +160,24 @@ extension Redlock {
         return await withTaskGroup(of: String?.self) { group in
             let events = events()
             group.addTask {
-                text(await events.first { $0.kind == .retry && $0.votes.first?.kind == .quarantined }?.votes)
+                let refusal = await events.first {
+                    $0.kind == .retry ? $0.votes.first?.kind == .quarantined : $0.code == .heldByAnother
+                }
+                return text(refusal?.votes) ?? "no vote"
             }
             group.addTask {
                 do {
                     await (try self.acquire("resource", ttl: ttl)).release()
                     return "granted"
+                } catch RedlockError.heldByAnother {
+                    // A quarantined node can show a holder too. Only the order of the events says what its vote was.
+                    return nil
                 } catch {
                     return text((error as? RedlockError)?.votes) ?? "\(error)"
                 }
             }
             defer { group.cancelAll() }
-            return await group.next().flatMap(\.self) ?? "no answer"
+            return await group.first { $0 != nil }.flatMap(\.self) ?? "no answer"
         }
     }
 }
