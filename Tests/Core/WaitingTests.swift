@@ -86,7 +86,7 @@ import Testing
     }
 
     @Test(
-        "A waiter is not woken by a node that refused for another owner than the holder, be it first or last to answer",
+        "A waiter is not woken by a node whose key is not the holder's, whether that node answers first or last",
         arguments: [0, 2])
     func strayKey(node: Int) {
         waiting { script, _ in
