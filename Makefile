@@ -29,10 +29,10 @@ export PREFIX DESTDIR
 # Without it, SwiftPM writes the package traits into each command in random order, and compiles everything anew.
 export SWIFT_DETERMINISTIC_HASHING = 1
 # The targets choose their tests. Settings of .ci/test that were left in the environment must not.
-unexport TESTS ONLY SLOW
+unexport TESTS ONLY SLOW BUILD_ONLY
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help api bench budget charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-sim sanitize sim lint model mutants uninstall
+.PHONY: help api bench budget build-trait-tests charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-sim sanitize sim lint model mutants uninstall
 help:
 	@echo "make redlock   build the command and the simulator, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
 	@echo "make install   install both programs, with manual pages and completions, below PREFIX (/usr/local)"
@@ -89,6 +89,10 @@ test-all:
 test-portable:
 	@.ci/needs
 	@TESTS=wire .ci/test -Xswiftc -DPORTABLE -Xcc -DPORTABLE --scratch-path .build-portable $(SWIFT_FLAGS)
+
+# Only builds what `make test-traits` runs, so that CI can compile while other tests wait for their servers.
+build-trait-tests:
+	@TESTS=traits BUILD_ONLY=yes .ci/test $(TESTED) $(SWIFT_FLAGS)
 
 # The builds without any package trait and with all of them.
 suites = traits
