@@ -102,6 +102,23 @@ import Testing
         }
     }
 
+    @Test("While the list of nodes changes, a holder with a quorum of one list is told apart from stray keys")
+    func strayKeyWithTwoLists() {
+        let oldList = NodeSet(first: 3)
+        let newList = NodeSet(first: 5).subtracting(NodeSet(first: 2))
+        waiting(nodes: 5, { $0.lists = [oldList, newList] }) { script, _ in
+            script.tell(0)
+            for _ in 1...2 {
+                script.refuseAll { $0 == 0 ? .refused(owner: OwnerID(number: 77)) : .refused(milliseconds: 60_000) }
+            }
+            let before = script.asked
+            script.tell(0)
+            #expect(script.asked == before)
+            script.tell(1)
+            #expect(script.asked == before.map { $0 + 1 })
+        }
+    }
+
     @Test("An entry lasts for two fallback delays and a margin, whatever the node timeout is")
     func lifetime() {
         waiting(remaining: 60_000, { $0.fallbackDelay = .seconds(1) }) { script, _ in
