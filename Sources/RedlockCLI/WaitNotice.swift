@@ -10,16 +10,16 @@ struct WaitNotice: Sendable {
 
     private enum Cause: Equatable {
         case holder
-        /// Enough nodes answer, but they are quarantined from voting.
-        case quarantine
+        /// Enough nodes answer, but they are quarantined from voting, for these reasons.
+        case quarantine(Set<String>)
         /// With the reasons of the failures, such as a wrong password.
         case outage(Set<String>)
 
         func isNew(since other: Cause) -> Bool {
-            if case (.outage(let now), .outage(let before)) = (self, other) {
+            switch (self, other) {
+            case (.quarantine(let now), .quarantine(let before)), (.outage(let now), .outage(let before)):
                 !now.isSubset(of: before)
-            } else {
-                self != other
+            default: self != other
             }
         }
     }
@@ -66,16 +66,21 @@ struct WaitNotice: Sendable {
         guard let refusal else { return .outage([]) }
         guard refusal.code != .heldByAnother else { return .holder }
         let answering = refusal.votes.count { [.granted, .heldByAnother, .pending, .quarantined].contains($0.kind) }
-        guard quarantinedVotes.isEmpty || answering * 2 <= refusal.votes.count else { return .quarantine }
+        guard quarantinedVotes.isEmpty || answering * 2 <= refusal.votes.count else {
+            // The time that is left follows the semicolon, and changes every second.
+            return .quarantine(Set(quarantinedVotes.map { String($0.detail.prefix { $0 != ";" }) }))
+        }
         return .outage(Set(refusal.votes.filter { [.unreachable, .errorReply].contains($0.kind) }.map(\.detail)))
     }
 
     private func isDue(at now: ContinuousClock.Instant) -> Bool {
         guard let since = noQuorumSince else { return printed.map { $0.cause != .holder } ?? false }
         guard now - since >= Self.outageNoticeDelay else { return false }
-        if cause == .quarantine, printed?.cause != .quarantine { return true }
-        return printed.map { now - $0.at >= (cause.isNew(since: $0.cause) ? Self.shortestPause : Self.repetition) }
-            ?? true
+        guard let printed else { return true }
+        guard cause.isNew(since: printed.cause) else { return now - printed.at >= Self.repetition }
+        // The line about a quarantine says how long the wait will be, so a correction cannot be postponed.
+        if case .quarantine = cause { return true }
+        return now - printed.at >= Self.shortestPause
     }
 
     private mutating func text(at now: ContinuousClock.Instant) -> String {

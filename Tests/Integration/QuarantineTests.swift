@@ -99,11 +99,12 @@ struct QuarantineTests {
     func commandNeedsAllNodes() async throws {
         let cluster = try await startCluster(nodes: 3)
         RedisNode(server: cluster.nodes[2]).kill()
+        // The command is the first client, so its first line names only the short quarantine of new nodes.
+        try await cluster.start("exec $R run --node-timeout 10s r -- true").skip(
+            to: "a job needs the grants of all nodes")
         let (redlock, _) = try Redlock.observed(cluster.urls) { $0.quarantine = Redlock.Configuration().quarantine }
         try await redlock.withLock("request", waitingUpTo: .seconds(10)) { _ in }
         await redlock.shutdown()
-        try await cluster.start("exec $R run --node-timeout 10s r -- true").skip(
-            to: "a job needs the grants of all nodes")
     }
 
     @Test("A write that a replica refuses ends the connection, if the node does not report its role")
