@@ -12,7 +12,9 @@ do {
     exit(try await RedlockSim.program.run(Array([[UInt8]](of: CommandLine.self).dropFirst())))
 } catch let error where error is File.Failure || error is LiveError || error is Patch.Misfit {
     Console.complain("redlock-sim: \(error)")
-    exit(ExitCode.usage.rawValue)
+    // A signal can make the start of a live run fail, and that is no mistake in the command line.
+    let code: ExitCode = Interruption.isWanted ? .inconclusive : .usage
+    exit(code.rawValue)
 } catch {
     Console.complain("redlock-sim: internal error: \(error)")
     exit(ExitCode.internal.rawValue)

@@ -66,6 +66,21 @@ struct LiveCommandTests {
         try await eventually("nothing is left") { folder.names.isEmpty && Self.processes(of: folder).isEmpty }
     }
 
+    @Test("a run that is interrupted before its clients are ready is inconclusive, and no usage error")
+    func interruptedAtStart() async throws {
+        let folder = try TemporaryFolder()
+        let silentAdapter = "while read -r line; do :; done"
+        let run = try await onOwnThread {
+            try ChildProcess([
+                "env", "TMPDIR=\(folder.path)", Workplace.program, "live", "--nodes", "1", "--client", silentAdapter,
+            ])
+        }
+        try await eventually("the run has begun") { !folder.names.isEmpty }
+        run.signal(SIGINT)
+        #expect(await onOwnThread { run.wait() } == .exited(2))
+        try await eventually("nothing is left") { folder.names.isEmpty && Self.processes(of: folder).isEmpty }
+    }
+
     /// The processes whose environment names the folder.
     private static func processes(of folder: TemporaryFolder) -> [Int] {
         (Folder.names(in: "/proc") ?? []).compactMap { Int($0) }.filter { id in
