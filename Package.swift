@@ -128,6 +128,13 @@ let tests: [Target] = [
     .testTarget(
         name: "RedlockAPITests", dependencies: ["RedlockAdmin", "RedlockTestSupport", "RedlockTesting"],
         path: "Tests/API"),
+    // One file, compiled with the settings of two kinds of packages that depend on this one.
+    .testTarget(
+        name: "RedlockConsumerTests", dependencies: ["RedlockTestSupport", "RedlockTesting"],
+        path: "Tests/Consumer/Default", swiftSettings: []),
+    .testTarget(
+        name: "RedlockNonsendingConsumerTests", dependencies: ["RedlockTestSupport", "RedlockTesting"],
+        path: "Tests/Consumer/Nonsending", swiftSettings: [.enableUpcomingFeature("NonisolatedNonsendingByDefault")]),
     .testTarget(
         name: "RedlockStoreTests",
         dependencies: [
@@ -183,7 +190,9 @@ if isLinux {
     package.targets += tests.filter { ["RedlockAPITests", "RedlockTestSupport"].contains($0.name) }
 }
 
-for target in package.targets where !target.name.hasPrefix("C") { target.swiftSettings = strict }
+for target in package.targets where !target.name.hasPrefix("C") && target.swiftSettings == nil {
+    target.swiftSettings = strict
+}
 
 // SwiftPM builds all tests or none. .ci/test leaves these out of builds that differ only in traits or system libraries.
 if Context.environment["REDLOCK_WIRE_TESTS_ONLY"] != nil {

@@ -47,7 +47,7 @@ extension Redlock {
         _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL,
         pause: Duration = .seconds(1),
         isolation: isolated (any Actor)? = #isolation,
-        _ body: @concurrent (Term) async throws -> Void
+        _ body: (Term) async throws -> Void
     ) async throws {
         let resource = resource.lockResource
         guard (.zero...LockKind<Lease>.longest).contains(pause) else {

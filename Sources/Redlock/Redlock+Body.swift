@@ -1,9 +1,8 @@
 internal import RedlockCore
 internal import RedlockIO
 
-// In the public API, the type of a body is `@concurrent`. That is how this package spells the plain async function type, which
-// `withTaskGroup` takes too. A closure of that type has the isolation of the code around it. With our default, `nonisolated(nonsending)`,
-// a body could not call a plain async method of an object that is not Sendable.
+// Every body is `nonisolated(nonsending)`, the default of this package, so it runs on the caller's actor. The plain async function type
+// would accept more callers. But Swift 6.3 runs such a closure off the actor if it is written in a nonsending function, and does not warn.
 
 extension Redlock {
     /// Runs `body` under the lease, and releases it.

@@ -25,7 +25,7 @@ extension Redlock {
     public func withLock<Value>(
         _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL, waitingUpTo wait: Duration = .zero,
         reentrant: Bool = false,
-        isolation: isolated (any Actor)? = #isolation, _ body: @concurrent (Lease) async throws -> Value
+        isolation: isolated (any Actor)? = #isolation, _ body: (Lease) async throws -> Value
     ) async throws -> Value {
         try await withLock(
             resource, .exclusive, ttl: ttl, waitingUpTo: wait, reentrant: reentrant, isolation: isolation, body)
@@ -39,7 +39,7 @@ extension Redlock {
     public func withLockIfAvailable<Value>(
         _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL,
         isolation: isolated (any Actor)? = #isolation,
-        _ body: @concurrent (Lease) async throws -> Value
+        _ body: (Lease) async throws -> Value
     ) async throws -> Value? {
         try await withLockIfAvailable(resource, .exclusive, ttl: ttl, isolation: isolation, body)
     }
@@ -51,7 +51,7 @@ extension Redlock {
         waitingUpTo wait: Duration = .zero,
         rememberedFor memory: Duration? = nil, rerun: Bool = false, policy: JobPolicy = JobPolicy(),
         isolation: isolated (any Actor)? = #isolation,
-        _ body: @concurrent (JobRun<Lease>) async throws -> Value
+        _ body: (JobRun<Lease>) async throws -> Value
     ) async throws -> Value? {
         try await once(
             resource, .exclusive, run: run, ttl: ttl, waitingUpTo: wait, rememberedFor: memory, rerun: rerun,
@@ -63,7 +63,7 @@ extension Redlock {
     public func runOnSchedule(
         _ resource: some ResourceConvertible, _ schedule: Schedule, ttl: Duration = Redlock.defaultTTL,
         policy: JobPolicy = JobPolicy(), isolation: isolated (any Actor)? = #isolation,
-        _ body: @concurrent (JobRun<Lease>) async throws -> Void
+        _ body: (JobRun<Lease>) async throws -> Void
     ) async throws {
         try await runOnSchedule(resource, schedule, .exclusive, ttl: ttl, policy: policy, isolation: isolation, body)
     }

@@ -21,7 +21,7 @@ extension Redlock {
     /// - Throws: The error that `body` threw, or what ``init(nodes:configuration:)`` throws.
     public static func withClient<Value>(
         nodes: [String], configuration: Configuration = Configuration(), isolation: isolated (any Actor)? = #isolation,
-        _ body: @concurrent (Redlock) async throws -> Value
+        _ body: (Redlock) async throws -> Value
     ) async throws -> Value {
         let redlock = try Redlock(nodes: nodes, configuration: configuration)
         return try await redlock.shuttingDown { try await body(redlock) }
@@ -30,7 +30,7 @@ extension Redlock {
     /// Waits until `signal` returns or the task is cancelled, and then shuts down. The client works without it.
     ///
     /// With swift-service-lifecycle, conform to `Service` by a `run()` that passes `gracefulShutdown`.
-    public func run(until signal: @concurrent () async throws -> Void) async {
+    public func run(until signal: () async throws -> Void) async {
         try? await signal()
         await shutdown()
     }

@@ -159,15 +159,14 @@ package enum AutoRenewal {
 extension Redlock {
     /// Acquires the lock, runs `body` while the lock is renewed, and releases it.
     ///
-    /// If the lease cannot be kept, `body` is cancelled before the validity ends, ``Configuration/lossMargin`` ahead. So `body` must heed
+    /// If the lease cannot be kept, `body` is cancelled before the validity ends, ``Configuration/lossMargin`` ahead. So `body` must respond to
     /// cancellation. The function then throws `lost`, whatever `body` returned or threw. It does so too if the release finds the lock gone.
     ///
     /// A reconnect and a quarantine do not count towards `wait`, and cancellation ends both. So the answer comes at the latest after
     /// `wait`, the ``Configuration/connectTimeout``, the ``Configuration/quarantine`` and one last attempt, which is no longer than that: by default
     /// `wait` plus 8 s. Once the nodes have been away for longer than the connect timeout, calls fail at the end of `wait`.
     ///
-    /// `body` runs on the actor in whose code it is written, as the body of `withTaskGroup` does. It has the caller's task-local
-    /// values, priority and executor preference. If the lease is over before
+    /// `body` runs on the caller's actor, with the caller's task-local values, priority and executor preference. If the lease is over before
     /// `body` can start, because this process was paused, the function waits for the lock again until the same deadline.
     ///
     /// - Parameters:
@@ -187,7 +186,7 @@ extension Redlock {
     public func withLock<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration = Redlock.defaultTTL,
         waitingUpTo wait: Duration = .zero, reentrant: Bool = false, isolation: isolated (any Actor)? = #isolation,
-        _ body: @concurrent (Held) async throws -> Value
+        _ body: (Held) async throws -> Value
     ) async throws -> Value {
         let resource = resource.lockResource
         if reentrant, let outer = HeldLeases.lease(of: resource, by: self) {
@@ -210,7 +209,7 @@ extension Redlock {
     /// - Throws: What `withLock` throws, except for `heldByAnother`. Unreachable nodes are an error, and not nil.
     public func withLockIfAvailable<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration = Redlock.defaultTTL,
-        isolation: isolated (any Actor)? = #isolation, _ body: @concurrent (Held) async throws -> Value
+        isolation: isolated (any Actor)? = #isolation, _ body: (Held) async throws -> Value
     ) async throws -> Value? {
         var hasBegun = false
         do {

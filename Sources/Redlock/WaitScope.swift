@@ -20,7 +20,7 @@ extension Redlock {
     /// - Throws: Every other error of `operation`.
     public func withWaitsEnding(
         when signal: @escaping @Sendable () async throws -> Void, isolation: isolated (any Actor)? = #isolation,
-        _ operation: @concurrent () async throws -> Void
+        _ operation: () async throws -> Void
     ) async throws {
         let scope = WaitScope()
         let watcher = Task { @concurrent in

@@ -310,7 +310,7 @@ extension Redlock {
     /// - Throws: The error that `body` threw, or what the initializer throws.
     public static func withClient<Value>(
         nodes: InMemoryNodes, configuration: Configuration = Configuration(),
-        isolation: isolated (any Actor)? = #isolation, _ body: @concurrent (Redlock) async throws -> Value
+        isolation: isolated (any Actor)? = #isolation, _ body: (Redlock) async throws -> Value
     ) async throws -> Value {
         let redlock = try Redlock(nodes: nodes, configuration: configuration)
         return try await redlock.shuttingDown { try await body(redlock) }

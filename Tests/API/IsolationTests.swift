@@ -6,10 +6,6 @@ import Testing
 
 @Suite("A body runs where its caller is", .timeLimit(.minutes(1)))
 struct IsolationTests {
-    enum Call: CaseIterable {
-        case withLock, reentrant, withLockIfAvailable, permit, once, lead
-    }
-
     /// Not `Sendable`, as many connections to databases.
     private final class Connection {
         var statements = 0
@@ -23,10 +19,6 @@ struct IsolationTests {
         init(_ redlock: Redlock) { self.redlock = redlock }
 
         var statements: Int { connection.statements }
-
-        func work(by call: Call) async throws {
-            try await IsolationTests.lock(by: call, redlock, connection, on: self)
-        }
 
         func add() async throws {
             let used = try await redlock.withLock("sum", waitingUpTo: .seconds(60)) { _ in
@@ -43,44 +35,6 @@ struct IsolationTests {
                 count += 1
                 try await Task.sleep(for: .seconds(3_600))
             }
-        }
-    }
-
-    /// A function without an actor of its own, written as the guide advises.
-    private static func lock(
-        by call: Call, _ redlock: Redlock, _ connection: Connection, on worker: Worker,
-        isolation: isolated (any Actor)? = #isolation
-    ) async throws {
-        func execute() async {
-            _ = isolation
-            worker.preconditionIsolated()
-            await Task.yield()
-            worker.preconditionIsolated()
-            connection.statements += 1
-        }
-        switch call {
-        case .withLock: try await redlock.withLock("r") { _ in await execute() }
-        case .reentrant:
-            try await redlock.withLock("r") { _ in
-                try await redlock.withLock("r", reentrant: true) { _ in await execute() }
-            }
-        case .withLockIfAvailable: try await redlock.withLockIfAvailable("r") { _ in await execute() }
-        case .permit: try await redlock.withLock("r", .permit(of: 2)) { _ in await execute() }
-        case .once: try await redlock.once("r", run: ScheduledRun("1")) { _ in await execute() }
-        case .lead:
-            try? await redlock.lead("r") { _ in
-                await execute()
-                throw CancellationError()
-            }
-        }
-    }
-
-    @Test("on the caller's actor, with a value that is not Sendable", arguments: Call.allCases)
-    func onActor(_ call: Call) async throws {
-        try await Redlock.withClient(nodes: InMemoryNodes(3, clock: ManualClock())) { redlock in
-            let worker = Worker(redlock)
-            try await worker.work(by: call)
-            #expect(await worker.statements == 1)
         }
     }
 

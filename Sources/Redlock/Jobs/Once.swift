@@ -36,7 +36,7 @@ extension Redlock {
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, run: ScheduledRun,
         ttl: Duration = Redlock.defaultTTL, waitingUpTo wait: Duration = .zero,
         rememberedFor memory: Duration? = nil, rerun: Bool = false, policy: JobPolicy = JobPolicy(),
-        isolation: isolated (any Actor)? = #isolation, _ body: @concurrent (JobRun<Held>) async throws -> Value
+        isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<Held>) async throws -> Value
     ) async throws -> Value? {
         var request = try JobRequest(
             resource.lockResource, run: run, ttl: ttl, memory: memory, isRerun: rerun, policy: policy,

@@ -35,7 +35,7 @@ extension Redlock {
     public func runOnSchedule<Held>(
         _ resource: some ResourceConvertible, _ schedule: Schedule, _ kind: LockKind<Held>,
         ttl: Duration = Redlock.defaultTTL, policy: JobPolicy = JobPolicy(),
-        isolation: isolated (any Actor)? = #isolation, _ body: @concurrent (JobRun<Held>) async throws -> Void
+        isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<Held>) async throws -> Void
     ) async throws {
         let timetable = try Timetable(schedule)
         let start = driver.clock.wallMilliseconds
