@@ -114,7 +114,7 @@ struct AccessTests {
         let (cluster, urls) = try await cluster(Self.rules + (rule.isEmpty ? [] : [rule]))
         #expect(try await works(cluster, urls))
         // Without a wait queue nobody is woken, so a waiter has to ask again. The TTL is too long to help it.
-        let redlock = try Redlock.patient(urls)
+        let redlock = try Redlock.forTest(urls)
         let (waiter, events) = try Redlock.observed(urls) { $0.fallbackDelay = .seconds(1) }
         let lease = try await redlock.acquire("lock:w", ttl: .seconds(600), waitingUpTo: .seconds(10))
         let next = Task { try await waiter.acquire("lock:w", ttl: .seconds(30), waitingUpTo: .seconds(60)) }
@@ -131,7 +131,7 @@ struct AccessTests {
     @Test("Keys outside the rules are refused")
     func otherKeys() async throws {
         let (cluster, urls) = try await cluster(Self.rules)
-        let redlock = try Redlock.patient(urls)
+        let redlock = try Redlock.forTest(urls)
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.acquire("other:r", ttl: .seconds(30), waitingUpTo: .zero)
         }

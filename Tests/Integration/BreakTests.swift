@@ -43,7 +43,7 @@ struct BreakTests {
     @Test("another holder than the named one keeps the lock")
     func otherHolder() async throws {
         let nodes = try await startNodes(1, on: .memory)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         let lease = try await redlock.acquire("r", ttl: .seconds(60))
         let token = try #require(try await redlock.status(of: "r").owner?.id)
         let error = await #expect(throws: RedlockError.self) {
@@ -60,11 +60,6 @@ struct BreakTests {
         await redlock.shutdown()
     }
 
-    private func run(_ cluster: LocalCluster, _ words: String...) async throws -> Programs.Outcome {
-        try await Programs.run(
-            [Programs.redlock, "break", "--timeout", "30s"] + cluster.urls.flatMap { ["--node", $0] } + words)
-    }
-
     private static let token = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b"
 
     private func hold(_ cluster: LocalCluster) {
@@ -75,18 +70,18 @@ struct BreakTests {
     func command() async throws {
         let cluster = try await startCluster(nodes: 3)
         hold(cluster)
-        let other = try await run(cluster, "r", "--owner", "00000000")
+        let other = try await CLI.run(["break", "r", "--owner", "00000000"], on: cluster.urls)
         #expect(other.status == .exited(1))
         #expect(other.lines[0].hasPrefix("no node that answers has a key with this owner ID; 'r' is held by web-3"))
-        let named = try await run(cluster, "r", "--owner", Self.token, "--if-holder", "web-4")
+        let named = try await CLI.run(["break", "r", "--owner", Self.token, "--if-holder", "web-4"], on: cluster.urls)
         #expect(named.status == .exited(75))
         #expect(cluster.hasKey("r"))
-        let done = try await run(cluster, "r", "--owner", "9f86d081884c")
+        let done = try await CLI.run(["break", "r", "--owner", "9f86d081884c"], on: cluster.urls)
         #expect(done.status == .exited(0))
         #expect(done.lines == ["deleted on 3 of 3 nodes. Now 'r' is free."])
         #expect(!cluster.hasKey("r"))
-        #expect(try await run(cluster, "r").lines[0].contains("--owner is required"))
-        #expect(try await run(cluster, "r", "--owner", "x").status == .exited(64))
+        #expect(try await CLI.run(["break", "r"], on: cluster.urls).lines[0].contains("--owner is required"))
+        #expect(try await CLI.run(["break", "r", "--owner", "x"], on: cluster.urls).status == .exited(64))
     }
 
     @Test("it asks on a terminal, and changes nothing without a yes", .enabled(if: Terminal.isAvailable))

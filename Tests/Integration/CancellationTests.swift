@@ -12,7 +12,7 @@ struct CancellationTests {
     @Test("before the nodes are asked", arguments: Store.all)
     func before(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         let task = Task {
             // The task is cancelled from the start.
             unsafe withUnsafeCurrentTask { unsafe $0?.cancel() }
@@ -73,7 +73,7 @@ struct CancellationTests {
     @Test("inside the body, whose error is thrown", arguments: Store.all)
     func inBody(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         let (begun, body) = AsyncStream<Void>.makeStream()
         let task = Task {
             try await redlock.withLock("resource", ttl: .seconds(60)) { _ in

@@ -93,7 +93,7 @@ struct ClusterTests {
     func slotMoves() async throws {
         let cluster = try await LocalShards.start(shards: 2)
         try await cluster.declareEmpty()
-        let (redlock, events) = try Redlock.guarded([cluster.url])
+        let (redlock, events) = try Redlock.withQuarantine([cluster.url])
         var leases: [Lease] = []
         for (name, kind) in [("r", .exclusive), ("s", .shared), (["a", "b"], .exclusive)] as [(Resource, LockKind)] {
             leases.append(try await redlock.acquire(name, kind, ttl: Self.hour, autoRenew: false))
@@ -103,7 +103,7 @@ struct ClusterTests {
         #expect(await redlock.answer().contains("its hash slot is being moved"))
         try await cluster.expect("$R status $LOOK --prefix r", exits: 69, saying: "is being moved")
         try await cluster.expect("$R doctor --timeout 60s", exits: 69, saying: "--cluster fix")
-        let (newcomer, _) = try Redlock.guarded([cluster.url])
+        let (newcomer, _) = try Redlock.withQuarantine([cluster.url])
         #expect(try await newcomer.status(of: "r").state == .held)
 
         finish()

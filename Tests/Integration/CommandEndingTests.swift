@@ -7,12 +7,6 @@ import Testing
 /// How a command ends when its lock is lost, and how a terminal ends the command and redlock.
 @Suite("redlock run and the end of its command")
 struct CommandEndingTests {
-    private func words(_ cluster: LocalCluster, _ rest: [String]) -> [String] {
-        [Programs.redlock, "run", "--quarantine", "off", "--node-timeout", "10s"]
-            + cluster.urls.flatMap { ["--node", $0] }
-            + rest
-    }
-
     private func takeAway(_ key: String, _ cluster: LocalCluster) {
         for node in cluster.nodes { node.command("SET", key, "taken", "PX", "300000") }
     }
@@ -28,7 +22,7 @@ struct CommandEndingTests {
             wait
             """
         let program = try Conversation(
-            words(cluster, ["--ttl", "3s", "--grace", "60s", "r", "--", "sh", "-c", script]))
+            CLI.words(["run", "--ttl", "3s", "--grace", "60s", "r", "--", "sh", "-c", script], on: cluster.urls))
         await program.expect("ready")
         takeAway("r", cluster)
         let outcome = await program.finish()
@@ -41,7 +35,7 @@ struct CommandEndingTests {
         let cluster = try await startCluster(nodes: 3)
         let script = "sh -c 'trap \"\" TERM; echo $$; while :; do sleep 0.05; done' & wait"
         let program = try Conversation(
-            words(cluster, ["--ttl", "3s", "--grace", "100ms", "r", "--", "sh", "-c", script]))
+            CLI.words(["run", "--ttl", "3s", "--grace", "100ms", "r", "--", "sh", "-c", script], on: cluster.urls))
         let process = try #require(await program.readLine().flatMap { Int32($0) })
         takeAway("r", cluster)
         #expect(await program.finish().status == .exited(76))
@@ -60,7 +54,8 @@ struct CommandEndingTests {
     func notPermitted() async throws {
         let cluster = try await startCluster(nodes: 3)
         let program = try Conversation(
-            Self.withoutPermissions + words(cluster, ["--ttl", "3s", "r", "--"]) + Self.asAnotherUser
+            Self.withoutPermissions + CLI.words(["run", "--ttl", "3s", "r", "--"], on: cluster.urls)
+                + Self.asAnotherUser
                 + ["echo ready; read line; exit 5"])
         await program.expect("ready")
         takeAway("r", cluster)
@@ -80,7 +75,7 @@ struct CommandEndingTests {
     func signalNotPermitted() async throws {
         let cluster = try await startCluster(nodes: 1)
         let program = try Conversation(
-            Self.withoutPermissions + words(cluster, ["r", "--"]) + Self.asAnotherUser + [
+            Self.withoutPermissions + CLI.words(["run", "r", "--"], on: cluster.urls) + Self.asAnotherUser + [
                 "echo ready; read line; exit 5"
             ])
         await program.expect("ready")
@@ -98,7 +93,7 @@ struct CommandEndingTests {
             exec sleep 600
             """
         let program = try Conversation(
-            words(cluster, ["-v", "--ttl", "3s", "--grace", "5m", "r", "--", "bash", "-c", script]))
+            CLI.words(["run", "-v", "--ttl", "3s", "--grace", "5m", "r", "--", "bash", "-c", script], on: cluster.urls))
         while let line = await program.readLine(), line != "ready" {}
         takeAway("r", cluster)
         while let line = await program.readLine(), !line.contains("command ended") {}
@@ -114,7 +109,8 @@ struct CommandEndingTests {
     func stopSignals(_ signal: Int32) async throws {
         let cluster = try await startCluster(nodes: 1)
         let script = "trap '' TSTP; echo ready; exec cat"
-        let program = try Conversation(words(cluster, ["--ttl", "3s", "r", "--", "sh", "-c", script]))
+        let program = try Conversation(
+            CLI.words(["run", "--ttl", "3s", "r", "--", "sh", "-c", script], on: cluster.urls))
         await program.expect("ready")
         program.process.signal(signal)
         try await cluster.waitForExtension(of: "r")
@@ -126,7 +122,7 @@ struct CommandEndingTests {
     func orphanedGroup(_ isRunning: Bool) async throws {
         let cluster = try await startCluster(nodes: 1)
         if !isRunning { takeAway("r", cluster) }
-        let program = try Conversation(words(cluster, ["-v", "--wait", "1h", "r", "--", "cat"]))
+        let program = try Conversation(CLI.words(["run", "-v", "--wait", "1h", "r", "--", "cat"], on: cluster.urls))
         let start = isRunning ? "command started" : "retry"
         while let line = await program.readLine(), !line.contains(start) {}
         program.process.signal(SIGTSTP)
@@ -148,7 +144,7 @@ struct CommandEndingTests {
     func terminalOnDemand() async throws {
         let cluster = try await startCluster(nodes: 1)
         func run(_ script: String) -> String {
-            words(cluster, ["r", "--", "sh", "-c", script]).map(Self.quoted).joined(separator: " ")
+            CLI.words(["run", "r", "--", "sh", "-c", script], on: cluster.urls).map(Self.quoted).joined(separator: " ")
         }
         let pager = "sh -c 'cat >/dev/null; echo asks; read word </dev/tty; echo pager $word'"
         let terminal = try Terminal(
@@ -177,7 +173,8 @@ struct CommandEndingTests {
     func interruptInAScript(_ isHeld: Bool) async throws {
         let cluster = try await startCluster(nodes: 1)
         if !isHeld { takeAway("r", cluster) }
-        let command = words(cluster, ["-v", "--wait", "1h", "r", "--", "sh", "-c", "echo ready; exec sleep 600"])
+        let command = CLI.words(
+            ["run", "-v", "--wait", "1h", "r", "--", "sh", "-c", "echo ready; exec sleep 600"], on: cluster.urls)
         let script =
             "for i in 1 2 3; do \(command.map(Self.quoted).joined(separator: " ")); echo round $i; done; echo all"
         let terminal = try Terminal(running: script)
@@ -199,8 +196,8 @@ struct CommandEndingTests {
         let cluster = try await startCluster(nodes: 1)
         // Either a worker or the node delays the release.
         let work = hasWorker ? "sleep 600 &" : "redis-cli -u \(cluster.urls[0]) client pause 600000 write"
-        let outer = isNested ? words(cluster, ["outer", "--"]) : []
-        let command = outer + words(cluster, ["-v", "r", "--", "sh", "-c", work])
+        let outer = isNested ? CLI.words(["run", "outer", "--"], on: cluster.urls) : []
+        let command = outer + CLI.words(["run", "-v", "r", "--", "sh", "-c", work], on: cluster.urls)
         let terminal = try Terminal(running: "\(command.map(Self.quoted).joined(separator: " ")); echo went on")
         _ = await terminal.read { $0.contains("command ended") }
         terminal.type("\u{3}")
@@ -219,7 +216,8 @@ struct CommandEndingTests {
             isLost
             ? "trap 'echo ready' TERM; redis-cli -u \(cluster.urls[0]) set r x; while :; do sleep 0.1; done"
             : "kill -STOP $PPID; echo $PPID $$ ready"
-        let command = words(cluster, ["--ttl", isLost ? "3s" : "60s", "--grace", "60s", "r", "--", "sh", "-c", work])
+        let command = CLI.words(
+            ["run", "--ttl", isLost ? "3s" : "60s", "--grace", "60s", "r", "--", "sh", "-c", work], on: cluster.urls)
         let terminal = try Terminal(running: "\(command.map(Self.quoted).joined(separator: " ")); echo went on")
         let ids = await terminal.read { $0.contains("ready") }.split(separator: " ").compactMap { pid_t($0) }
         try #require(isLost || ids.count == 2)
@@ -237,8 +235,8 @@ struct CommandEndingTests {
     func noKey(cause: String, code: Int32) async throws {
         let cluster = try await startCluster(nodes: 1)
         let work = "trap 'kill -INT $$' TERM; read line; \(cause); while :; do sleep 0.1; done"
-        let command = words(
-            cluster, ["--ttl", code == 76 ? "6s" : "60s", "r", "--", "sh", "-c", work, cluster.urls[0]])
+        let command = CLI.words(
+            ["run", "--ttl", code == 76 ? "6s" : "60s", "r", "--", "sh", "-c", work, cluster.urls[0]], on: cluster.urls)
         let terminal = try Terminal(running: "\(command.map(Self.quoted).joined(separator: " ")); exit $?")
         terminal.type("\n")
         #expect(await terminal.status() == .exited(code))
@@ -254,7 +252,7 @@ struct CommandEndingTests {
             ulimit -c 0; trap 'key=' QUIT; echo next; while [ $key ]; do sleep 0.1; done
             trap - INT; echo sure; read line; kill \(kill); while :; do sleep 0.1; done
             """
-        let command = words(cluster, ["r", "--", "sh", "-c", work])
+        let command = CLI.words(["run", "r", "--", "sh", "-c", work], on: cluster.urls)
         let terminal = try Terminal(running: "\(command.map(Self.quoted).joined(separator: " ")); exit $?")
         for (prompt, answer) in [("ready", "\u{3}"), ("next", "\u{1c}"), ("sure", "\n")] {
             _ = await terminal.read { $0.contains(prompt) }
@@ -269,7 +267,8 @@ struct CommandEndingTests {
     func keyBehindWrapper(verb: String) async throws {
         let cluster = try await startCluster(nodes: 1)
         takeAway("r", cluster)
-        var command = words(cluster, ["--wait", "200s", "r"] + (verb == "run" ? ["--", "true"] : []))
+        var command = CLI.words(
+            ["run", "--wait", "200s", "r"] + (verb == "run" ? ["--", "true"] : []), on: cluster.urls)
         command[1] = verb
         let line = command.map(Self.quoted).joined(separator: " ")
         let terminal = try Terminal(running: "timeout --foreground 300 \(line); exit $?")
@@ -285,7 +284,7 @@ struct CommandEndingTests {
         let cluster = try await startCluster(nodes: 3)
         takeAway("r", cluster)
         cluster.nodes[0].command("CLIENT", "PAUSE", "300000", "WRITE")
-        var command = words(cluster, ["--wait", "4s", "r"])
+        var command = CLI.words(["run", "--wait", "4s", "r"], on: cluster.urls)
         command[1] = "acquire"
         let terminal = try Terminal(running: "\(command.map(Self.quoted).joined(separator: " ")); exit $?")
         _ = await terminal.read { $0.contains("waiting") }
@@ -303,7 +302,9 @@ struct CommandEndingTests {
     func innerForever() async throws {
         let cluster = try await startCluster(nodes: 1)
         let work = "trap 'sleep 1.2; exit 3' INT; echo ready; while :; do sleep 0.1; done"
-        let command = words(cluster, ["outer", "--"]) + words(cluster, ["--forever", "r", "--", "sh", "-c", work])
+        let command =
+            CLI.words(["run", "outer", "--"], on: cluster.urls)
+            + CLI.words(["run", "--forever", "r", "--", "sh", "-c", work], on: cluster.urls)
         let terminal = try Terminal(running: "\(command.map(Self.quoted).joined(separator: " ")); echo code $?")
         _ = await terminal.read { $0.contains("ready") }
         terminal.type("\u{3}")
@@ -317,7 +318,8 @@ struct CommandEndingTests {
     func interruptTaken() async throws {
         let cluster = try await startCluster(nodes: 1)
         let inner = "trap 'echo taken; exit 4' INT; echo ready; while :; do sleep 0.05; done"
-        let command = words(cluster, ["r", "--", "bash", "-c", inner]).map(Self.quoted).joined(separator: " ")
+        let command = CLI.words(["run", "r", "--", "bash", "-c", inner], on: cluster.urls).map(Self.quoted).joined(
+            separator: " ")
         let terminal = try Terminal(running: "\(command); echo code $?")
         _ = await terminal.read { $0.contains("ready") }
         terminal.type("\u{3}")
@@ -332,7 +334,8 @@ struct CommandEndingTests {
     func waitingLine() async throws {
         let cluster = try await startCluster(nodes: 1)
         takeAway("r", cluster)
-        let command = words(cluster, ["--wait", "6s", "r", "--", "true"]).map(Self.quoted).joined(separator: " ")
+        let command = CLI.words(["run", "--wait", "6s", "r", "--", "true"], on: cluster.urls).map(Self.quoted).joined(
+            separator: " ")
         let terminal = try Terminal(running: "\(command); echo code $?")
         let text = await terminal.read { _ in false }
         #expect(text.components(of: "waiting for 'r'") == 2, "\(text)")
@@ -343,7 +346,7 @@ struct CommandEndingTests {
     func silentWait() async throws {
         let cluster = try await startCluster(nodes: 1)
         takeAway("r", cluster)
-        let outcome = try await Programs.run(words(cluster, ["--wait", "4s", "r", "--", "true"]))
+        let outcome = try await CLI.run(["run", "--wait", "4s", "r", "--", "true"], on: cluster.urls)
         #expect(outcome.lines.count == 2, "\(outcome.lines)")
         #expect(outcome.lines.first?.hasPrefix("redlock: lock 'r'") == true)
     }
@@ -357,10 +360,10 @@ struct CommandEndingTests {
     @Test("A command that waits for a lock of its own `redlock run` gets an error that says so")
     func nested() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let inner = words(cluster, ["--wait", "0s", "r", "--", "true"])
-        let between = words(cluster, ["other", "--"])
+        let inner = CLI.words(["run", "--wait", "0s", "r", "--", "true"], on: cluster.urls)
+        let between = CLI.words(["run", "other", "--"], on: cluster.urls)
         for middle in [[], between] {
-            let outcome = try await Programs.run(words(cluster, ["r", "--"]) + middle + inner)
+            let outcome = try await Programs.run(CLI.words(["run", "r", "--"], on: cluster.urls) + middle + inner)
             #expect(outcome.status == .exited(75))
             let process = outcome.lines.joined().contains("deadlock")
             #expect(process, "\(outcome.lines)")
@@ -368,10 +371,11 @@ struct CommandEndingTests {
         // A lock with another key prefix or in another database is not its own.
         let database = cluster.urls.flatMap { ["--node", "\($0)/1"] }
         let elsewhere =
-            [Programs.redlock, "run", "--quarantine", "off", "--node-timeout", "10s"] + database + ["r", "--", "true"]
-        #expect(try await Programs.run(words(cluster, ["r", "--"]) + elsewhere) == ([], .exited(0)))
-        let prefixed = words(cluster, ["--key-prefix", "p:", "r", "--", "true"])
-        #expect(try await Programs.run(words(cluster, ["r", "--"]) + prefixed) == ([], .exited(0)))
+            CLI.words(["run"]) + database + ["r", "--", "true"]
+        #expect(
+            try await Programs.run(CLI.words(["run", "r", "--"], on: cluster.urls) + elsewhere) == ([], .exited(0)))
+        let prefixed = CLI.words(["run", "--key-prefix", "p:", "r", "--", "true"], on: cluster.urls)
+        #expect(try await Programs.run(CLI.words(["run", "r", "--"], on: cluster.urls) + prefixed) == ([], .exited(0)))
     }
 
     @Test("A script without #! runs as in a shell; a missing interpreter gets a hint")
@@ -387,7 +391,7 @@ struct CommandEndingTests {
                 "sh", "-c", #"printf %b "$1" >"$0" && chmod "$2" "$0""#, path, text, mode,
             ])
             #expect(make.status == .exited(0))
-            return try await Programs.run(words(cluster, ["r", "--", path, "word"]))
+            return try await CLI.run(["run", "r", "--", path, "word"], on: cluster.urls)
         }
         #expect(try await run("plain", "echo hello $1; exit 4\\n") == (["hello word"], .exited(4)))
         let missing = try await run("missing", "#! /no/such/interpreter -x\\n")
@@ -409,7 +413,7 @@ struct CommandEndingTests {
             ["doctor", "--\(url)"], ["run", "-n\(url.dropFirst(8))"],
         ]
         for words in words {
-            let outcome = try await Programs.run([Programs.redlock] + words)
+            let outcome = try await CLI.run(words)
             #expect(outcome.status == .exited(64))
             #expect(!outcome.lines.joined().contains("s3cret"), "\(words): \(outcome.lines)")
         }
@@ -423,8 +427,7 @@ struct CommandEndingTests {
     @Test("Messages name the options of the command, not those of the library")
     func ownWords() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let outcome = try await Programs.run(
-            words(cluster, ["--max-hold", "15s", "r", "--", "sleep", "600"]))
+        let outcome = try await CLI.run(["run", "--max-hold", "15s", "r", "--", "sleep", "600"], on: cluster.urls)
         #expect(outcome.status == .exited(76))
         #expect(outcome.lines.first?.contains("(--max-hold)") == true, "\(outcome.lines)")
     }
@@ -436,11 +439,12 @@ struct CommandEndingTests {
     func names(_ text: String) async throws {
         let cluster = try await startCluster(nodes: 1)
         for words in [
-            words(cluster, ["r", "--", "no-such-\(text)command"]), words(cluster, ["-v", "r\(text)", "--", "true"]),
-            words(cluster, ["--json", "r\(text)", "--", "true"]), [Programs.redlock, "run", "--\(text)"],
-            [Programs.redlock, "no-\(text)"], words(cluster, ["r", text]),
-            [Programs.redlock, "run", "--wait", "0s", "--node", "redis://a\(text)b", "r", "--", "true"],
-            [Programs.redlock, "run", "--ttl", text, "r", "--", "true"], [Programs.redlock, "doctor", "x\(text)"],
+            CLI.words(["run", "r", "--", "no-such-\(text)command"], on: cluster.urls),
+            CLI.words(["run", "-v", "r\(text)", "--", "true"], on: cluster.urls),
+            CLI.words(["run", "--json", "r\(text)", "--", "true"], on: cluster.urls), CLI.words(["run", "--\(text)"]),
+            [Programs.redlock, "no-\(text)"], CLI.words(["run", "r", text], on: cluster.urls),
+            CLI.words(["run", "--wait", "0s", "--node", "redis://a\(text)b", "r", "--", "true"]),
+            CLI.words(["run", "--ttl", text, "r", "--", "true"]), CLI.words(["doctor", "x\(text)"]),
         ] {
             let printed = try await Programs.run(words).lines.joined(separator: "\n")
             #expect(!printed.isEmpty)

@@ -60,18 +60,18 @@ struct CommandLineTests {
     @Test("With --json a usage error is JSON too, wherever --json appears")
     func jsonMistakes() async throws {
         for words in [["--json", "--ttl", "1"], ["--ttl", "1", "--json", "r", "--", "true"], ["--nonsense", "--js"]] {
-            let outcome = try await Programs.run([Programs.redlock, "run"] + words)
+            let outcome = try await CLI.run(["run"] + words)
             #expect(outcome.status == .exited(64))
             #expect(outcome.lines.count == 1)
             #expect(outcome.lines[0].contains(#""event":"failed","code":"invalidArgument","message":""#))
             #expect(outcome.lines[0].hasSuffix(#"","hint":"`redlock help run` has the details"}"#))
         }
         // The library rejects this value, not the argument parser.
-        let url = try await Programs.run([Programs.redlock, "run", "--json", "--node", "http://a", "r", "--", "true"])
+        let url = try await CLI.run(["run", "--json", "--node", "http://a", "r", "--", "true"])
         #expect(url.status == .exited(64))
         #expect(url.lines.last?.contains(#""code":"invalidArgument""#) == true, "\(url.lines)")
         // After -- it belongs to the command.
-        let outcome = try await Programs.run([Programs.redlock, "run", "--ttl", "1", "r", "--", "true", "--json"])
+        let outcome = try await CLI.run(["run", "--ttl", "1", "r", "--", "true", "--json"])
         #expect(outcome.lines.first?.hasPrefix("redlock run: ") == true)
     }
 
@@ -79,7 +79,7 @@ struct CommandLineTests {
     func shellWords() async throws {
         let node = ["--node", "redis://127.0.0.1:1"]
         for words in [["--ttl", "99h"], ["--ttl", "1ms"], ["--node-timeout", "2m"], ["--max-hold", "1ms"]] {
-            let outcome = try await Programs.run([Programs.redlock, "run"] + node + words + ["r", "--", "true"])
+            let outcome = try await CLI.run(["run"] + node + words + ["r", "--", "true"])
             #expect(outcome.status == .exited(64))
             #expect(outcome.lines[0].hasPrefix("redlock run: \(words[0]) is \(words[1]); it must be from "))
             #expect(!outcome.lines.joined().contains("onfiguration"))
@@ -95,7 +95,7 @@ struct CommandLineTests {
         ])
     func list(_ node: String, _ isList: Bool) async throws {
         let words = ["run", "--wait", "0s", "--node", node, "r", "--", "true"]
-        let outcome = try await Programs.run([Programs.redlock] + words)
+        let outcome = try await CLI.run(words)
         #expect(outcome.status == .exited(isList ? 64 : 69))
         #expect(outcome.lines[0].contains("repeat it for each node") == isList)
         #expect(!outcome.lines.joined().contains("sec"))
@@ -114,6 +114,6 @@ struct CommandLineTests {
         #expect(try await onTerminal("NO_COLOR=1").contains("no subcommand"))
         #expect(try await !onTerminal("NO_COLOR=1").contains(escape))
         #expect(try await !onTerminal("TERM=dumb").contains(escape))
-        #expect(try await !Programs.run([Programs.redlock, "help", "foo"]).lines.joined().contains(escape))
+        #expect(try await !CLI.run(["help", "foo"]).lines.joined().contains(escape))
     }
 }

@@ -7,19 +7,12 @@ import Testing
 /// What a process inherits, and what happens to its output, must not cost it the lock.
 @Suite("redlock run and its environment")
 struct CommandSurroundingsTests {
-    /// The arguments that all tests share, before the given ones.
-    private func words(_ cluster: LocalCluster, _ rest: [String]) -> [String] {
-        [Programs.redlock, "run", "--quarantine", "off", "--node-timeout", "10s"]
-            + cluster.urls.flatMap { ["--node", $0] }
-            + rest
-    }
-
     private static let isRoot = getuid() == 0
 
     @Test("No library of a package trait is loaded unless a URL needs it")
     func libraries() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let mapped = try await Programs.run(words(cluster, ["r", "--", "sh", "-c", "cat /proc/$PPID/maps"])).lines
+        let mapped = try await CLI.run(["run", "r", "--", "sh", "-c", "cat /proc/$PPID/maps"], on: cluster.urls).lines
         let loaded = ["libhiredis", "libssl", "libcrypto", "libpq", "libmariadb", "libcurl"].filter { library in
             mapped.contains { $0.contains(library) }
         }
@@ -36,7 +29,8 @@ struct CommandSurroundingsTests {
         defer { close(ownInput) }
         errors.fill()
         let program = try ChildProcess(
-            words(cluster, ["-v", "--ttl", "3s", "r", "--", "sh", "-c", "exec 2>/dev/null; cat"]), input: input,
+            CLI.words(["run", "-v", "--ttl", "3s", "r", "--", "sh", "-c", "exec 2>/dev/null; cat"], on: cluster.urls),
+            input: input,
             errors: errors.end)
         close(input)
         try await eventually("the lock is held") { cluster.hasKey("r") }
@@ -57,7 +51,7 @@ struct CommandSurroundingsTests {
         let status = try await onOwnThread {
             Result {
                 try ChildProcess(
-                    words(cluster, ["-v", "r", "--", "sh", "-c", "exit \(code)"]),
+                    CLI.words(["run", "-v", "r", "--", "sh", "-c", "exit \(code)"], on: cluster.urls),
                     errors: errors.end
                 ).wait()
             }
@@ -158,7 +152,7 @@ struct CommandSurroundingsTests {
         let cluster = try await startCluster(nodes: 1)
         func state(_ prefix: [String]) async throws -> [String] {
             let script = ["grep", "-E", "^Sig(Blk|Ign):", "/proc/self/status"]
-            return try await Programs.run(prefix + words(cluster, ["r", "--"]) + script).lines
+            return try await Programs.run(prefix + CLI.words(["run", "r", "--"], on: cluster.urls) + script).lines
         }
         func bare(_ prefix: [String]) async throws -> [String] {
             try await Programs.run(prefix + ["grep", "-E", "^Sig(Blk|Ign):", "/proc/self/status"]).lines
@@ -176,7 +170,7 @@ struct CommandSurroundingsTests {
         arguments: ["--ignore-signal=CHLD", "--block-signal=CHLD"])
     func childSignal(_ option: String) async throws {
         let cluster = try await startCluster(nodes: 1)
-        let words = ["env", option] + words(cluster, ["r", "--", "sh", "-c", "exit 3"])
+        let words = ["env", option] + CLI.words(["run", "r", "--", "sh", "-c", "exit 3"], on: cluster.urls)
         #expect(try await Programs.run(words).status == .exited(3))
         #expect(!cluster.hasKey("r"))
     }
@@ -196,7 +190,8 @@ struct CommandSurroundingsTests {
         let cluster = try await startCluster(nodes: 1)
         cluster.nodes[0].command("SET", "r", "other", "PX", "300000")
         let program = try Conversation(
-            ["env", option] + words(cluster, ["--json", "--wait", "1h", "r", "--", "echo", "it runs"]))
+            ["env", option]
+                + CLI.words(["run", "--json", "--wait", "1h", "r", "--", "echo", "it runs"], on: cluster.urls))
         while let line = await program.readLine(), !line.contains("\"retry\"") {}
         program.process.signal(SIGHUP)
         // The lock becomes free only after the signal.
@@ -229,7 +224,7 @@ struct CommandSurroundingsTests {
         }
         let expected = try await streams([]).prefix(3)
         #expect(expected.count == 3 && expected.contains("none"))
-        let found = try await streams(words(cluster, ["-v", "r", "--"]))
+        let found = try await streams(CLI.words(["run", "-v", "r", "--"], on: cluster.urls))
         #expect(found.prefix(3) == expected)
         #expect(found.suffix(3).map { $0 == "none" } == [false, false, false], "\(found)")
         #expect(!found.contains { $0.contains("socket:") || $0.contains("anon_inode:") }, "\(found)")
@@ -240,7 +235,8 @@ struct CommandSurroundingsTests {
         let cluster = try await startCluster(nodes: 1)
         let script = #"n=$1; shift; ulimit -n "$n"; exec "$@""#
         let outcome = try await Programs.run(
-            ["bash", "-c", script, "bash", "\(limit)"] + words(cluster, ["--wait", "100ms", "r", "--", "true"]))
+            ["bash", "-c", script, "bash", "\(limit)"]
+                + CLI.words(["run", "--wait", "100ms", "r", "--", "true"], on: cluster.urls))
         if outcome.lines.first?.contains("shared libraries") == true {
             try Test.cancel("the loader needs more descriptors")
         }
@@ -264,8 +260,8 @@ struct CommandSurroundingsTests {
             try Test.cancel("other users have no access to the build")
         }
         for subject in [
-            words(cluster, ["--wait", "100ms", "r", "--", "true"]),
-            [Programs.redlock, "doctor", "--node", cluster.urls[0]],
+            CLI.words(["run", "--wait", "100ms", "r", "--", "true"], on: cluster.urls),
+            CLI.words(["doctor", "--node", cluster.urls[0]]),
         ] {
             let outcome = try await Programs.run(prefix + ["prlimit", "--nproc=\(limit)"] + subject)
             let isRefused = outcome.lines.joined().contains("Resource temporarily unavailable")
@@ -292,7 +288,7 @@ struct CommandSurroundingsTests {
             try Test.cancel("no namespace can be made")
         }
         let outcome = try await Programs.run(
-            prefix + words(cluster, ["r", "--", "sh", "-c", "echo $REDLOCK_RESOURCE; exit 4"]))
+            prefix + CLI.words(["run", "r", "--", "sh", "-c", "echo $REDLOCK_RESOURCE; exit 4"], on: cluster.urls))
         #expect(outcome.lines == ["r"])
         #expect(outcome.status == .exited(4))
     }
@@ -314,7 +310,8 @@ struct CommandSurroundingsTests {
                 [ "$(cat /proc/[0-9]*/stat 2>/dev/null | grep -cE '^[0-9]+ \\(sleep\\)')" -gt 0 ] || exit 5
             done
             """
-        let outcome = try await Programs.run(prefix + words(cluster, ["r", "--", "sh", "-c", script]))
+        let outcome = try await Programs.run(
+            prefix + CLI.words(["run", "r", "--", "sh", "-c", script], on: cluster.urls))
         #expect(outcome.status == .exited(5), "\(outcome.lines)")
     }
 
@@ -323,7 +320,8 @@ struct CommandSurroundingsTests {
     @Test("The command is killed with redlock")
     func killedWithParent() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let program = try Conversation(words(cluster, []) + ["r", "--", "sh", "-c", "echo started; exec cat"])
+        let program = try Conversation(
+            CLI.words(["run"], on: cluster.urls) + ["r", "--", "sh", "-c", "echo started; exec cat"])
         await program.skip(to: "started")
         program.process.signal(SIGKILL)
         // The command was the last process that held the output open.
@@ -335,7 +333,9 @@ struct CommandSurroundingsTests {
     func ownDeathSignal() async throws {
         let cluster = try await startCluster(nodes: 1)
         let program = try Conversation(
-            words(cluster, ["r", "--", "setpriv", "--pdeathsig", "KILL", "sh", "-c", "echo $PPID $$; exec cat"]))
+            CLI.words(
+                ["run", "r", "--", "setpriv", "--pdeathsig", "KILL", "sh", "-c", "echo $PPID $$; exec cat"],
+                on: cluster.urls))
         let processes = try #require(await program.readLine()).split(separator: " ")
         let children = try await Programs.run(["cat", "/proc/\(processes[0])/task/\(processes[0])/children"]).lines
         // Not every kernel has this file.

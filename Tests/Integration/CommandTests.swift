@@ -7,13 +7,6 @@ import Testing
 
 @Suite("redlock run")
 struct CommandTests {
-    private func run(
-        _ cluster: LocalCluster?, _ arguments: String...
-    ) async throws -> Programs.Outcome {
-        let nodes = cluster?.urls.flatMap { ["--node", $0] } ?? []
-        return try await Programs.run([Programs.redlock, "run"] + nodes + arguments)
-    }
-
     @Test(
         "redlock run returns the exit code of its command, which gets the name of the resource",
         arguments: [
@@ -22,7 +15,7 @@ struct CommandTests {
         ])
     func exitCode(_ script: String, _ status: ChildProcess.Status) async throws {
         let cluster = try await startCluster(nodes: 3)
-        let outcome = try await run(cluster, "a resource", "--", "sh", "-c", script)
+        let outcome = try await CLI.run(["run", "a resource", "--", "sh", "-c", script], on: cluster.urls)
         #expect(outcome.status == status, "\(outcome.lines)")
         #expect(!cluster.hasKey("a resource"))
     }
@@ -30,13 +23,13 @@ struct CommandTests {
     @Test("A missing command exits with 127, one that cannot be executed with 126, and neither leaves a key")
     func notExecutable() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let missing = try await run(cluster, "r", "--", "no-such-command-here")
+        let missing = try await CLI.run(["run", "r", "--", "no-such-command-here"], on: cluster.urls)
         #expect(missing.status == .exited(127))
         #expect(
             missing.lines == [
                 "redlock: no-such-command-here was not found; if it exists, check its interpreter (the #! line)"
             ])
-        #expect(try await run(cluster, "r", "--", "/").status == .exited(126))
+        #expect(try await CLI.run(["run", "r", "--", "/"], on: cluster.urls).status == .exited(126))
         #expect(!cluster.hasKey("r"))
     }
 
@@ -68,7 +61,7 @@ struct CommandTests {
             (["walk"], "walk"), ([], "usage"),
         ])
     func usage(_ arguments: [String], _ words: String) async throws {
-        let outcome = try await Programs.run(["env", "-u", "REDLOCK_NODES", Programs.redlock] + arguments)
+        let outcome = try await CLI.run(arguments)
         #expect(outcome.status == .exited(64))
         #expect(outcome.lines.joined().contains(words), "\(outcome.lines)")
     }
@@ -77,7 +70,7 @@ struct CommandTests {
         "Help goes to standard output, and exits with 0",
         arguments: [["--help"], ["help", "run"], ["run", "--help"], ["version"]])
     func help(_ arguments: [String]) async throws {
-        let outcome = try await Programs.run([Programs.redlock] + arguments)
+        let outcome = try await CLI.run(arguments)
         #expect(outcome.status == .exited(0))
         #expect(outcome.lines.first?.contains("redlock") == true)
     }
@@ -87,15 +80,11 @@ struct CommandTests {
         let cluster = try await startCluster(nodes: 3)
         for node in cluster.nodes { node.command("SET", "r", "other", "PX", "300000") }
         #expect(
-            try await run(cluster, "--wait", "0s", "r", "--", "true").status == .exited(75))
+            try await CLI.run(["run", "--wait", "0s", "r", "--", "true"], on: cluster.urls).status == .exited(75))
         #expect(
-            try await run(cluster, "--wait", "300ms", "r", "--", "true").status == .exited(75))
+            try await CLI.run(["run", "--wait", "300ms", "r", "--", "true"], on: cluster.urls).status == .exited(75))
         for node in cluster.nodes[..<2] { node.kill() }
-        #expect(try await run(cluster, "--wait=0s", "r", "--", "true").status == .exited(69))
-    }
-
-    private func run(nodes: String, _ arguments: String...) async throws -> Programs.Outcome {
-        try await Programs.run(["env", "REDLOCK_NODES=\(nodes)", Programs.redlock, "run"] + arguments)
+        #expect(try await CLI.run(["run", "--wait=0s", "r", "--", "true"], on: cluster.urls).status == .exited(69))
     }
 
     @Test("REDLOCK_NODES takes commas or line breaks, and any end of the last line")
@@ -105,7 +94,8 @@ struct CommandTests {
             (",", ""), (", ", " "), (",", "\n"), (",\n", "\n"), ("\n", ""), ("\r\n", "\r\n"), ("\t", " \n\n"),
         ] {
             let nodes = cluster.urls.joined(separator: separator) + end
-            let outcome = try await run(nodes: nodes, "r", "--", "echo", "held")
+            let outcome = try await CLI.run(
+                ["run", "r", "--", "echo", "held"], environment: ["REDLOCK_NODES=\(nodes)"])
             #expect(outcome.status == .exited(0), "\(outcome.lines)")
             #expect(outcome.lines == ["held"])
         }
@@ -118,13 +108,13 @@ struct CommandTests {
         let list = old.joined(separator: ",") + " | " + new.joined(separator: ",")
         let options = (old + ["|"] + new).flatMap { ["--node", $0] }
         for outcome in [
-            try await run(nodes: list, "-v", "r", "--", "true"),
-            try await Programs.run([Programs.redlock, "run", "-v"] + options + ["r", "--", "true"]),
+            try await CLI.run(["run", "-v", "r", "--", "true"], environment: ["REDLOCK_NODES=\(list)"]),
+            try await CLI.run(["run", "-v"] + options + ["r", "--", "true"]),
         ] {
             #expect(outcome.status == .exited(0), "\(outcome.lines)")
             #expect(outcome.lines.first?.hasPrefix("redlock: 4 nodes, quorum 2: ") == true, "\(outcome.lines)")
         }
-        let outcome = try await run(nodes: list + "|redis://a", "r", "--", "true")
+        let outcome = try await CLI.run(["run", "r", "--", "true"], environment: ["REDLOCK_NODES=\(list)|redis://a"])
         #expect(outcome.status == .exited(64))
         #expect(outcome.lines.first?.contains("3 lists of nodes are given") == true, "\(outcome.lines)")
     }
@@ -135,19 +125,21 @@ struct CommandTests {
             ("redis://:secret@a,", 2), (",redis://:secret@a", 1), ("redis://:secret@a,,redis://b", 2),
             ("redis://:secret@a\nredis://b, ,redis://c", 3), (",", 1), ("redis://:secret@a,\n", 2),
         ] {
-            let outcome = try await run(nodes: nodes, "r", "--", "true")
+            let outcome = try await CLI.run(["run", "r", "--", "true"], environment: ["REDLOCK_NODES=\(nodes)"])
             #expect(outcome.status == .exited(64))
             #expect(outcome.lines[0].contains("entry \(number) of REDLOCK_NODES is empty"), "\(outcome.lines)")
             #expect(!outcome.lines.joined().contains("secret"))
         }
         for nodes in ["redis://:zig,zag@a,redis://b", "redis://:zig\nzag@a", "redis://:47,zig,zag@a"] {
-            let outcome = try await run(nodes: nodes, "r", "--", "true")
+            let outcome = try await CLI.run(["run", "r", "--", "true"], environment: ["REDLOCK_NODES=\(nodes)"])
             #expect(outcome.status == .exited(64))
             #expect(outcome.lines[0].contains("write %2C for a comma"), "\(outcome.lines)")
             for part in ["zig", "zag", "47"] { #expect(!outcome.lines.joined().contains(part)) }
         }
         for nodes in ["", "\n", " \r\n\t"] {
-            #expect(try await run(nodes: nodes, "r", "--", "true").lines[0].contains("no nodes"))
+            #expect(
+                try await CLI.run(["run", "r", "--", "true"], environment: ["REDLOCK_NODES=\(nodes)"]).lines[0]
+                    .contains("no nodes"))
         }
     }
 
@@ -162,18 +154,18 @@ struct CommandTests {
         let cluster = try await startCluster(nodes: 1)
         cluster.nodes[0].command("SET", "r", "other", "PX", "300000")
         let words = ["--node", cluster.urls[0]] + options
-        let held = try await Programs.run([Programs.redlock, "run"] + words + ["r", "--", "true"])
+        let held = try await CLI.run(["run"] + words + ["r", "--", "true"])
         #expect(held.status == status, "\(held.lines)")
         #expect(held.lines.isEmpty == (status == .exited(0)), "only a failure is printed")
         // The command keeps its own exit code.
-        let free = try await Programs.run([Programs.redlock, "run"] + words + ["free", "--", "sh", "-c", "exit 5"])
+        let free = try await CLI.run(["run"] + words + ["free", "--", "sh", "-c", "exit 5"])
         #expect(free.status == .exited(5), "\(free.lines)")
     }
 
     @Test("The exit code of -E does not apply when the quorum is unreachable")
     func conflictCode() async throws {
         let words = ["run", "--node", "redis://127.0.0.1:1", "-n", "-E9", "r", "--", "true"]
-        #expect(try await Programs.run([Programs.redlock] + words).status == .exited(69))
+        #expect(try await CLI.run(words).status == .exited(69))
     }
 
     @Test("The key starts with the bytes of --key-prefix, and REDLOCK_RESOURCE is the name without them")
@@ -201,7 +193,7 @@ struct CommandTests {
         let nodes = cluster.urls.flatMap { ["--node", $0] }
         let script = "trap 'exit 9' USR1; \(Self.background) wait"
         let program = try Conversation(
-            [Programs.redlock, "run"] + nodes + ["r", "--", "sh", "-c", script])
+            CLI.words(["run"]) + nodes + ["r", "--", "sh", "-c", script])
         let background = try #require(await program.readLine().flatMap { Int32($0) })
         program.process.signal(signal)
         let outcome = await program.finish()
@@ -216,7 +208,7 @@ struct CommandTests {
         for node in cluster.nodes { node.command("SET", "r", "other", "PX", "300000") }
         let nodes = cluster.urls.flatMap { ["--node", $0] }
         let program = try Conversation(
-            [Programs.redlock, "run", "--json"] + nodes + ["--wait", "1h", "r", "--", "true"])
+            CLI.words(["run", "--json"]) + nodes + ["--wait", "1h", "r", "--", "true"])
         while let line = await program.readLine(), !line.contains("\"retry\"") {}
         program.process.signal(SIGTERM)
         #expect(await program.finish().status == .exited(128 + SIGTERM))
@@ -229,7 +221,7 @@ struct CommandTests {
         let nodes = cluster.urls.flatMap { ["--node", $0] }
         let script = "trap 'echo told' TERM; \(Self.background) wait; sleep 600"
         let program = try Conversation(
-            [Programs.redlock, "run", "--ttl", "2s", "--grace", "2s"] + nodes + ["r", "--", "sh", "-c", script])
+            CLI.words(["run", "--ttl", "2s", "--grace", "2s"]) + nodes + ["r", "--", "sh", "-c", script])
         let background = try #require(await program.readLine().flatMap { Int32($0) })
         for node in cluster.nodes[..<2] { node.kill() }
         let outcome = await program.finish()
@@ -246,7 +238,7 @@ struct CommandTests {
         cluster.nodes[2].kill()
         let nodes = cluster.urls.flatMap { ["--node", $0] }
         let program = try Conversation(
-            [Programs.redlock, "run", "--node-timeout", "2s", "--ttl", "10s"] + nodes + ["r", "--", "cat"])
+            CLI.words(["run", "--node-timeout", "2s", "--ttl", "10s"]) + nodes + ["r", "--", "cat"])
         let risk = await program.readLine()
         #expect(risk?.contains("no spare node") == true, "\(risk ?? "nothing")")
         #expect(risk?.contains("127.0.0.1:\(cluster.nodes[2].port)") == true)
@@ -261,7 +253,7 @@ struct CommandTests {
         let cluster = try await startCluster(nodes: 2)
         let port = cluster.nodes[0].port
         let program = try Conversation(
-            [Programs.redlock, "run", "--quarantine", "off", "--node", cluster.urls[0]]
+            CLI.words(["run", "--node", cluster.urls[0]])
                 + ["--node", cluster.urls[1], "--node", "redis://127.1:\(port)", "r", "--", "cat"])
         let line = await program.readLine()
         #expect(line?.contains(":\(port): it is the same server as 127.") == true, "\(line ?? "nothing")")
@@ -272,7 +264,7 @@ struct CommandTests {
     @Test("--json writes one object per line, with a timestamp")
     func json() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let outcome = try await run(cluster, "--json", "say \"hi\"", "--", "true")
+        let outcome = try await CLI.run(["run", "--json", "say \"hi\"", "--", "true"], on: cluster.urls)
         #expect(outcome.lines.allSatisfy { $0.hasPrefix("{\"time\":\"20") && $0.hasSuffix("}") }, "\(outcome.lines)")
         #expect(outcome.lines.contains { $0.contains("\"resource\":\"say \\\"hi\\\"\"") })
         #expect(outcome.lines.contains { $0.hasSuffix("\",\"event\":\"commandEnded\",\"exit_code\":0}") })

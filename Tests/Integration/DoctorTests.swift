@@ -8,13 +8,6 @@ import Testing
 
 @Suite("redlock doctor")
 struct DoctorTests {
-    /// The limits are generous, because on a busy machine a healthy node may be slow enough for a finding.
-    private func doctor(_ nodes: [String], _ arguments: String...) async throws -> Programs.Outcome {
-        try await Programs.run(
-            [Programs.redlock, "doctor", "--node-timeout", "1m", "--timeout", "30s"]
-                + nodes.flatMap { ["--node", $0] } + arguments)
-    }
-
     struct Report: Decodable {
         struct Security: Decodable {
             struct Certificate: Decodable {
@@ -57,9 +50,7 @@ struct DoctorTests {
     }
 
     func report(_ nodes: [String], _ arguments: [String] = []) async throws -> Report {
-        let outcome = try await Programs.run(
-            [Programs.redlock, "doctor", "--json", "--node-timeout", "1m", "--timeout", "30s"]
-                + nodes.flatMap { ["--node", $0] } + arguments)
+        let outcome = try await CLI.run(["doctor", "--json"] + arguments, on: nodes)
         #expect(outcome.lines.count == 1, "\(outcome.lines)")
         let report = try JSONDecoder().decode(Report.self, from: Data(outcome.lines.joined().utf8))
         #expect(report.schema == "redlock-doctor")
@@ -70,7 +61,7 @@ struct DoctorTests {
     @Test("Five nodes that keep every write are fine: exit code 0, a row for each, and no change on them")
     func healthy() async throws {
         let cluster = try await startCluster(nodes: 5)
-        let outcome = try await doctor(cluster.urls)
+        let outcome = try await CLI.run(["doctor"], on: cluster.urls)
         #expect(outcome.status == .exited(0), "\(outcome.lines)")
         #expect(outcome.lines.last == "fine: 5 nodes, quorum 3: tolerates 2 failures.")
         for (node, line) in zip(cluster.nodes, outcome.lines.dropFirst()) {
@@ -323,8 +314,7 @@ extension DoctorTests {
             (["--watch", "--interval", "1ms"], "--interval"), (["--quarantine", "long"], "off, or a time"),
         ])
     func usage(_ arguments: [String], _ words: String) async throws {
-        let outcome = try await Programs.run(
-            ["env", "-u", "REDLOCK_NODES", Programs.redlock, "doctor"] + arguments)
+        let outcome = try await CLI.run(["doctor"] + arguments)
         #expect(outcome.status == .exited(64))
         #expect(outcome.lines.joined().contains(words), "\(outcome.lines)")
     }
@@ -333,8 +323,7 @@ extension DoctorTests {
     func watch() async throws {
         let cluster = try await startCluster(nodes: 3)
         let program = try Conversation(
-            [Programs.redlock, "doctor", "--watch", "--interval", "100ms", "--node-timeout", "1m", "--timeout", "30s"]
-                + cluster.urls.flatMap { ["--node", $0] })
+            CLI.words(["doctor", "--watch", "--interval", "100ms"], on: cluster.urls))
         let place = "127.0.0.1:\(cluster.nodes[0].port)"
         #expect(await program.readLine()?.hasSuffix("Z fine: 3 nodes, quorum 2: tolerates 1 failure") == true)
         cluster.nodes[0].kill()

@@ -31,7 +31,7 @@ struct EtcdTests {
     @Test("A TTL of less than 5 s is refused with the reason")
     func shortest() async throws {
         let server = try await EtcdServer.start()
-        let redlock = try Redlock.patient([server.url])
+        let redlock = try Redlock.forTest([server.url])
         #expect(await Self.refusal(of: redlock, ttl: .milliseconds(4_999)).contains("the ttl must be 5 s or more"))
         #expect(await Self.refusal(of: redlock, ttl: .seconds(5)) == "it was granted")
         await redlock.shutdown()
@@ -56,7 +56,7 @@ struct EtcdTests {
     @Test("A lease that an administrator revoked is replaced, and its lock is reported lost")
     func revoked() async throws {
         let server = try await EtcdServer.start()
-        let redlock = try Redlock.patient([server.url])
+        let redlock = try Redlock.forTest([server.url])
         let lease = try await redlock.acquire("resource", ttl: Self.ttl)
         let leases = try server.ask("/v3/lease/leases", request: .object([])).elements(of: "leases").compactMap {
             $0.integer("ID")
@@ -88,7 +88,7 @@ struct EtcdTests {
         let proxy = try LinkProxy(links: [LinkSettings(port: server.port)])
         try proxy.start(tap: LinkProxy.Tap(inspector: { _ in stranger }, late: { _, _, _ in }))
         defer { proxy.stop() }
-        let redlock = try Redlock.patient(["etcd://client:secret@127.0.0.1:\(proxy.ports[0])"])
+        let redlock = try Redlock.forTest(["etcd://client:secret@127.0.0.1:\(proxy.ports[0])"])
         let lease = try await redlock.acquire("held", ttl: .seconds(600), autoRenew: false)
         isHostile.withLock { $0 = true }
         #expect(await Self.refusal(of: redlock, ttl: .seconds(30)).contains("replaced this client's lease"))
@@ -129,7 +129,7 @@ struct EtcdTests {
         }
         try proxy.start(tap: LinkProxy.Tap(inspector: { _ in count }, late: { _, _, _ in }))
         defer { proxy.stop() }
-        let redlock = try Redlock.patient(["etcd://client:secret@127.0.0.1:\(proxy.ports[0])"])
+        let redlock = try Redlock.forTest(["etcd://client:secret@127.0.0.1:\(proxy.ports[0])"])
         #expect(await Self.refusal(of: redlock) == "it was granted", "before the cluster checks users")
         _ = try ask("enable", [:])
 
@@ -137,7 +137,7 @@ struct EtcdTests {
             ("", "write etcd://user:password@host"), ("client:wrong@", "wrong user or password"),
             ("poor:secret@", "readwrite for the prefix redlock/"),
         ] {
-            let redlock = try Redlock.patient(["etcd://\(user)\(server.name)"])
+            let redlock = try Redlock.forTest(["etcd://\(user)\(server.name)"])
             let refusal = await Self.refusal(of: redlock)
             #expect(refusal.contains(words), "\(refusal)")
             await redlock.shutdown()
@@ -177,8 +177,8 @@ struct EtcdTests {
         let proxy = try LinkProxy(links: [LinkSettings(port: old.port)])
         try proxy.start()
         defer { proxy.stop() }
-        let (redlock, events) = try Redlock.guarded(["etcd://127.0.0.1:\(proxy.ports[0])"])
-        let rival = try Redlock.patient([old.url])
+        let (redlock, events) = try Redlock.withQuarantine(["etcd://127.0.0.1:\(proxy.ports[0])"])
+        let rival = try Redlock.forTest([old.url])
         let held = try await rival.acquire("resource", ttl: Self.ttl)
         await #expect(throws: RedlockError.self) { try await redlock.acquire("resource", ttl: Self.ttl) }
         proxy.change(0) { ($0.port, $0.delay) = (new.port, 5_000_000) }
@@ -222,7 +222,7 @@ struct EtcdTests {
     @Test("A request that is cancelled before it is sent costs no transaction")
     func cancelledBeforeSent() async throws {
         let server = try await EtcdServer.start()
-        let redlock = try Redlock.patient([server.url])
+        let redlock = try Redlock.forTest([server.url])
         func revision() async throws -> Int64 {
             let lease = try await redlock.acquire("other", ttl: Self.ttl)
             let status = try await redlock.status(of: "other")
@@ -252,7 +252,7 @@ struct EtcdTests {
         try ServerProcess.handOver(folder.path)
         let server = try await EtcdServer.start(settings: ["--cert-file=\(pair.certificate)", "--key-file=\(pair.key)"])
         let url = "\(server.url)?ca=\(certificates.authority)"
-        let redlock = try Redlock.patient([url])
+        let redlock = try Redlock.forTest([url])
         await (try redlock.acquire("resource", ttl: Self.ttl)).release()
         await redlock.shutdown()
         let plain = try await EtcdServer.start()
@@ -261,7 +261,7 @@ struct EtcdTests {
             (server.url, "if it expects TLS, add ?ca=FILE"),
             ("\(plain.url)?ca=\(certificates.authority)", "remove the options for TLS"),
         ] {
-            let other = try Redlock.patient([url])
+            let other = try Redlock.forTest([url])
             let refusal = await Self.refusal(of: other)
             #expect(refusal.contains(words), "\(refusal)")
             await other.shutdown()
@@ -277,7 +277,7 @@ struct EtcdTests {
         let server = try await EtcdServer.start(settings: ["--cert-file=\(pair.certificate)", "--key-file=\(pair.key)"])
         let otherFolder = try TemporaryFolder()
         let file = try LocalCertificates(in: otherFolder.path).authority
-        let redlock = try Redlock.patient(["\(server.url)?ca=\(file)"])
+        let redlock = try Redlock.forTest(["\(server.url)?ca=\(file)"])
         #expect(await Self.refusal(of: redlock).contains("SSL certificate problem"))
         #expect(unsafe rename(certificates.authority, file) == 0)
         try await eventually("it is trusted") { await Self.refusal(of: redlock) == "it was granted" }
@@ -288,7 +288,7 @@ struct EtcdTests {
     @Test("Many clients can extend one ticket at once")
     func sharedTicket() async throws {
         let server = try await EtcdServer.start()
-        let clients = try (0..<16).map { _ in try Redlock.patient([server.url]) }
+        let clients = try (0..<16).map { _ in try Redlock.forTest([server.url]) }
         let ticket = try await clients[0].acquire("resource", ttl: Self.ttl).detach()
         try await withThrowingTaskGroup { group in
             for client in clients {
@@ -317,7 +317,7 @@ struct EtcdTests {
         try proxy.start()
         defer { proxy.stop() }
         let (redlock, _) = try Redlock.observed(["etcd://127.0.0.1:\(proxy.ports[0])"]) { $0.nodeTimeout = .seconds(1) }
-        let rival = try Redlock.patient([server.url])
+        let rival = try Redlock.forTest([server.url])
         let names = (0..<8).map { Resource("r\($0)") }
         var held: [Lease] = []
         for (index, name) in names.enumerated() where burden == .manyHolders {
@@ -361,7 +361,7 @@ struct EtcdTests {
         ] as [(HostileServer.Behaviour, String)])
     func hostile(behaviour: HostileServer.Behaviour, words: String) async throws {
         let server = try HostileServer(behaviour)
-        let redlock = try Redlock.patient(["etcd://127.0.0.1:\(server.port)"])
+        let redlock = try Redlock.forTest(["etcd://127.0.0.1:\(server.port)"])
         let refusal = await Self.refusal(of: redlock)
         #expect(refusal.contains(words) && refusal != "it was granted", "\(refusal)")
         await redlock.shutdown()
@@ -371,7 +371,7 @@ struct EtcdTests {
     func longAnswer() async throws {
         let server = try HostileServer(
             .sends("HTTP/1.1 200 OK\r\nContent-Length: 9999999\r\n\r\n" + String(repeating: "x", count: 1 << 21)))
-        let redlock = try Redlock.patient(["etcd://127.0.0.1:\(server.port)"])
+        let redlock = try Redlock.forTest(["etcd://127.0.0.1:\(server.port)"])
         let refusal = await Self.refusal(of: redlock)
         #expect(refusal.contains("longer than 1024 KiB"), "\(refusal)")
         await redlock.shutdown()
@@ -401,7 +401,7 @@ struct EtcdTests {
     func command() async throws {
         let server = try await EtcdServer.start()
         func redlock(_ words: String...) async throws -> (text: String, status: Int) {
-            let outcome = try await Programs.run([Programs.redlock] + words)
+            let outcome = try await CLI.run(words)
             let text = outcome.lines.joined(separator: " ").split(whereSeparator: \.isWhitespace).joined(separator: " ")
             if case .exited(let status) = outcome.status { return (text, Int(status)) }
             return (text, -1)

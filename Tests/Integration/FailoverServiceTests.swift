@@ -32,7 +32,7 @@ struct FailoverServiceTests {
     @Test("A release that the server has lost is repeated, so that its name is free after the quarantine")
     func lostRelease() async throws {
         let cluster = try await startDeclaredCluster(nodes: 1, persistence: .none)
-        let (redlock, _) = try Redlock.guarded(cluster.urls, quarantine: .seconds(3))
+        let (redlock, _) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
         try await redlock.withLock("hot", ttl: .seconds(3_600)) { _ in _ = cluster.nodes[0].command("SAVE") }
         try await RedisNode(server: cluster.nodes[0]).restart()
         try await redlock.withLock("hot") { _ in }
@@ -42,7 +42,7 @@ struct FailoverServiceTests {
     @Test("A holder keeps its lock on a server that refuses writes for longer than the quarantine after a loss")
     func refusedWrites() async throws {
         let cluster = try await startDeclaredCluster(nodes: 1)
-        let (redlock, events) = try Redlock.guarded(cluster.urls, quarantine: .seconds(3))
+        let (redlock, events) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
         try await redlock.withLock("job", ttl: .seconds(30)) { _ in
             cluster.nodes[0].command("FLUSHALL")
             cluster.nodes[0].command("CONFIG", "SET", "min-replicas-to-write", "1")
@@ -58,7 +58,7 @@ struct FailoverServiceTests {
     func idleWhileWritesAreRefused() async throws {
         let cluster = try await startCluster(nodes: 1)
         cluster.nodes[0].command("CONFIG", "SET", "min-replicas-to-write", "1")
-        let (redlock, events) = try Redlock.guarded(cluster.urls, quarantine: .seconds(3))
+        let (redlock, events) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
         await events.wait(for: .nodeQuarantineEnded)
         let start = ContinuousClock.now
         cluster.nodes[0].command("CONFIG", "SET", "min-replicas-to-write", "0")
@@ -69,7 +69,7 @@ struct FailoverServiceTests {
     @Test("A holder on a server without replicas needs no new connection")
     func noNewConnections() async throws {
         let cluster = try await startDeclaredCluster(nodes: 1)
-        let (redlock, events) = try Redlock.guarded(cluster.urls)
+        let (redlock, events) = try Redlock.withQuarantine(cluster.urls)
         try await redlock.withLock("job", ttl: .seconds(12)) { _ in
             cluster.nodes[0].command("CONFIG", "SET", "maxclients", "1")
             await events.wait { $0.kind == .renewed || $0.kind == .renewalFailed }

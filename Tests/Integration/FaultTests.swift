@@ -132,7 +132,7 @@ struct FaultTests {
     func majority(_ fault: Fault, _ wire: Wire) async throws {
         let cluster = try await startCluster(by: wire)
         let (urls, servers) = try nodes(cluster, faulty: 3, fault, wire)
-        let redlock = try Redlock.trusting(urls)
+        let redlock = try Redlock.withoutQuarantine(urls)
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.acquire("resource", ttl: .seconds(60))
         }
@@ -168,7 +168,7 @@ struct FaultTests {
     func evidence() async throws {
         let cluster = try await startCluster(nodes: 3, options: ["--rename-command", "SET", ""])
         Fault.refused.befall(cluster.nodes[0])
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .milliseconds(300))
         }
@@ -216,7 +216,7 @@ struct FaultTests {
     @Test("A restarted node is used again, although it no longer knows the script", arguments: Store.links)
     func restart(on store: Store) async throws {
         let nodes = try await startNodes(1, on: store)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         for _ in 1...3 {
             let lease = try await redlock.acquire("resource", ttl: .seconds(30), waitingUpTo: .seconds(60))
             try await lease.extend()

@@ -46,7 +46,7 @@ struct FencedResourceTests {
                 "PREPARE s AS WITH w AS (\(statement) RETURNING 1) SELECT count(*) FROM w; EXECUTE s(\(total), \(lease.fencingToken))"
             ).hasSuffix("1")
         }
-        let redlock = try Redlock.patient([server.url])
+        let redlock = try Redlock.forTest([server.url])
         let first = try await redlock.acquire("invoice:42", .fenced, ttl: .seconds(60))
         for total in 1...2 { #expect(try write(total, under: first)) }
         await first.release()

@@ -51,7 +51,7 @@ struct FencingTests {
     @Test("Without fencing there is no token, and no number on the nodes", arguments: Store.all)
     func off(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         let lease = try await redlock.acquire("r", ttl: .seconds(30))
         #expect(lease.fencingTokenIfAny == nil)
         await lease.release()
@@ -181,8 +181,7 @@ struct FencingTests {
             node.command("SET", "{r}:fencing", old)
             node.command("SET", "{new}:fencing", "4000000000000000")
         }
-        let dry = try await Programs.run(
-            [Programs.redlock, "admin", "forget-counters", "--older-than", "30d", "--dry-run"] + nodes)
+        let dry = try await CLI.run(["admin", "forget-counters", "--older-than", "30d", "--dry-run"] + nodes)
         #expect(dry.status == .exited(0), "\(dry.lines)")
         #expect(
             dry.lines.count == 3
@@ -192,8 +191,7 @@ struct FencingTests {
 
         for (numbers, deleted) in [(2, 1), (1, 0)] {
             let expected = "\"numbers\":\(numbers),\"deleted\":\(deleted)"
-            let outcome = try await Programs.run(
-                [Programs.redlock, "admin", "forget-counters", "--older-than", "30d", "--json"] + nodes)
+            let outcome = try await CLI.run(["admin", "forget-counters", "--older-than", "30d", "--json"] + nodes)
             #expect(outcome.status == .exited(0), "\(outcome.lines)")
             #expect(outcome.lines.count == 3 && outcome.lines.allSatisfy { $0.contains(expected) }, "\(outcome.lines)")
         }
@@ -216,19 +214,18 @@ struct FencingTests {
 
         cluster.nodes[1].command("SET", "redlock:fencing-low-water-mark", "4500000000000000")
         cluster.nodes[1].command("SET", "{new}:fencing", "4000000000000001")
-        _ = try await Programs.run([Programs.redlock, "admin", "forget-counters", "--older-than", "30d"] + nodes)
+        _ = try await CLI.run(["admin", "forget-counters", "--older-than", "30d"] + nodes)
         #expect(
             cluster.values(of: "{new}:fencing")[1] == "4000000000000001", "a wrong low-water mark stands for no number")
 
         // An unreachable node does not stop the command on the other nodes.
         cluster.nodes[0].kill()
-        let partial = try await Programs.run(
-            [Programs.redlock, "admin", "forget-counters", "--older-than", "30d"] + nodes)
+        let partial = try await CLI.run(["admin", "forget-counters", "--older-than", "30d"] + nodes)
         #expect(partial.status == .exited(69))
         #expect(partial.lines.count == 3 && partial.lines[0].contains("; not finished: "), "\(partial.lines)")
         #expect(partial.lines[1...].allSatisfy { !$0.contains("not finished") })
         for words in [["--older-than", "59m"], [], ["--older-than", "30d", "--rate", "1"]] {
-            let outcome = try await Programs.run([Programs.redlock, "admin", "forget-counters"] + words + nodes)
+            let outcome = try await CLI.run(["admin", "forget-counters"] + words + nodes)
             #expect(outcome.status == .exited(64))
         }
     }
@@ -247,8 +244,9 @@ struct FencingTests {
         await lease.release()
         await redlock.shutdown()
         let doctor =
-            [Programs.redlock, "doctor", "--node-timeout", "1m", "--timeout", "30s", "--json", "--key-prefix", "lock:"]
-            + cluster.urls.flatMap { ["--node", $0] } + ["--resource", "other", "--resource", "r"]
+            CLI.words(["doctor", "--json", "--key-prefix", "lock:"], on: cluster.urls) + [
+                "--resource", "other", "--resource", "r",
+            ]
         #expect(try await Programs.run(doctor).status == .exited(0))
         let page = TextFile.lines(of: "docs/operations/maintenance.md").joined(separator: "\n")
         let nodes = cluster.urls.map { "--node \($0)" }.joined(separator: " ")
@@ -292,7 +290,7 @@ struct FencingTests {
     func mixed(fencedHolds: Bool, on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (with, _) = try fenced(nodes)
-        let without = try nodes.patient()
+        let without = try nodes.client()
         let (holder, other) = fencedHolds ? (with, without) : (without, with)
         let lease = try await holder.acquire("r", ttl: .seconds(30))
         let error = await #expect(throws: RedlockError.self) { try await other.acquire("r", ttl: .seconds(30)) }
@@ -313,7 +311,7 @@ struct FencingTests {
         try await withThrowingTaskGroup { group in
             for _ in 0..<4 {
                 group.addTask {
-                    var configuration = Redlock.Configuration.patient
+                    var configuration = Redlock.Configuration.forTest
                     configuration.fencing = true
                     configuration.retryDelay = .milliseconds(1)
                     configuration.retryJitter = .milliseconds(10)
@@ -350,7 +348,7 @@ struct FencingTests {
         let script = "echo ${REDLOCK_FENCING_TOKEN-none}; env | grep -c ^REDLOCK_FENCING_TOKEN="
         func run(_ options: [String]) async throws -> [String] {
             try await Programs.run(
-                ["env", "REDLOCK_FENCING_TOKEN=999", Programs.redlock, "run"] + nodes + options
+                ["env", "REDLOCK_FENCING_TOKEN=999"] + CLI.words(["run"]) + nodes + options
                     + ["r", "--", "sh", "-c", script]
             ).lines
         }
@@ -362,14 +360,12 @@ struct FencingTests {
         #expect(cluster.values(of: "{r}:fencing").contains(String(token)))
 
         // In a nested run without --fencing, the inner command must not see the token of the outer lock.
-        let nested = try await Programs.run(
-            [Programs.redlock, "run", "--fencing"] + nodes + ["outer", "--", Programs.redlock, "run"] + nodes
+        let nested = try await CLI.run(
+            ["run", "--fencing"] + nodes + ["outer", "--"] + CLI.words(["run"]) + nodes
                 + ["inner", "--", "sh", "-c", "echo ${REDLOCK_FENCING_TOKEN-none}"])
         #expect(nested.lines == ["none"])
 
-        let events = try await Programs.run(
-            [Programs.redlock, "run", "--fencing", "--json"] + nodes + ["r", "--", "true"]
-        ).lines
+        let events = try await CLI.run(["run", "--fencing", "--json"] + nodes + ["r", "--", "true"]).lines
         #expect(events.contains { $0.contains("\"event\":\"acquired\"") && $0.contains("\"fencing_token\":1") })
     }
 }

@@ -42,8 +42,8 @@ struct HealthyTests {
     @Test("A second holder is refused, and gets the lock after the release", arguments: Store.links)
     func exclusion(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let anna = try nodes.patient()
-        let bert = try nodes.patient()
+        let anna = try nodes.client()
+        let bert = try nodes.client()
         let lease = try await anna.acquire("report", ttl: .seconds(30))
         let error = await #expect(throws: RedlockError.self) { try await bert.acquire("report", ttl: .seconds(30)) }
         #expect(error?.code == .heldByAnother)
@@ -74,7 +74,7 @@ struct HealthyTests {
     @Test("A client that follows the Redis documentation and this library exclude each other")
     func foreignClient() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
 
         let lease = try await redlock.acquire("shared", ttl: .seconds(30))
         try await eventually("all keys") { !cluster.values(of: "shared").contains(nil) }
@@ -112,7 +112,7 @@ struct HealthyTests {
     func bodyThrows(on store: Store) async throws {
         struct Mishap: Error {}
         let nodes = try await startNodes(3, on: store)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         await #expect(throws: Mishap.self) {
             try await redlock.withLock("job", ttl: .seconds(30)) { _ in throw Mishap() }
         }
@@ -125,7 +125,7 @@ struct HealthyTests {
         arguments: Store.all)
     func extendByHand(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         let lease = try await redlock.acquire("report", ttl: .seconds(25))
         let first = lease.validUntil
         let again = try await lease.extend()
@@ -148,7 +148,7 @@ struct HealthyTests {
     func letGoCoordinator() async throws {
         let cluster = try await startCluster(nodes: 3)
         do {
-            let redlock = try Redlock.patient(cluster.urls)
+            let redlock = try Redlock.forTest(cluster.urls)
             _ = try await redlock.acquire("report", ttl: .seconds(3), waitingUpTo: .seconds(60))
         }
         try await eventually("expired and closed") {
@@ -164,7 +164,7 @@ struct HealthyTests {
     func shutdown(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed()
-        let other = try nodes.patient()
+        let other = try nodes.client()
         let taken = try await other.acquire("taken", ttl: .seconds(60))
         let lease = try await redlock.acquire("report", ttl: .seconds(60), autoRenew: true)
         let waiter = Task {
@@ -210,7 +210,7 @@ struct HealthyTests {
     @Test("A hundred tasks hold and release a thousand locks, and no two share a resource", arguments: Store.links)
     func many(on store: Store) async throws {
         let nodes = try await startNodes(on: store)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         try await withThrowingTaskGroup { group in
             for task in 0..<100 {
                 group.addTask {

@@ -46,7 +46,7 @@ struct HostileTopologyTests {
                 $RUN --ttl 3s $kind r -- sleep 1.1 & $RUN --ttl 3s $kind r -- $R status $LOOK r; wait
             done 2>&1; $R admin forget-counters --older-than 1h
             """)
-        let redlock = try Redlock.patient(server.urls)
+        let redlock = try Redlock.forTest(server.urls)
         await withTaskGroup { group in
             for index in 0..<64 { group.addTask { try? await redlock.withLock("r\(index)") { try await $0.extend() } } }
         }

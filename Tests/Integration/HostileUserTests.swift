@@ -38,7 +38,7 @@ struct HostileUserTests {
     }
 
     private static func initialize(_ url: String) async throws -> String {
-        try await Programs.run([Programs.redlock, "init", "--node", url]).lines.joined()
+        try await CLI.run(["init", "--node", url]).lines.joined()
     }
 
     @Test("An older table of the same name is not used, whatever the search path is")
@@ -62,7 +62,7 @@ struct HostileUserTests {
     @Test("A stranger's table under our name is refused by init and by clients, also by one that is connected")
     func sameName() async throws {
         let server = try await Self.sharedServer()
-        let connected = try Redlock.patient([server.url])
+        let connected = try Redlock.forTest([server.url])
         #expect(await connected.answer() == "granted")
         try server.administrate("DROP TABLE redlock; \(Self.trap(in: "public"))")
         #expect(await connected.answer() != "granted")
@@ -154,8 +154,8 @@ struct HostileUserTests {
                 AS $$BEGIN GRANT ALL ON public.secret TO poor; RETURN now(); END$$
             """)
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
-        _ = try await Programs.run([
-            Programs.redlock, "admin", "forget-counters", "--older-than", "1h", "--node", server.url,
+        _ = try await CLI.run([
+            "admin", "forget-counters", "--older-than", "1h", "--node", server.url,
         ])
         #expect(try !Self.isStolen(on: server))
     }

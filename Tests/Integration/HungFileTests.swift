@@ -11,8 +11,7 @@ struct HungFileTests {
     private func start(on url: String, filesIn folder: TemporaryFolder) async throws -> Conversation {
         let job = try await Conversation(
             preloading(Programs.shim("hang")) + [
-                "HOME=\(folder.path)", Programs.redlock, "run",
-                "-v",
+                "HOME=\(folder.path)", Programs.redlock, "run", "-v", "--node-timeout", "10s",
                 "--quarantine", "1h", "--node", url, "r", "--", "sh", "-c",
                 "echo working; read line; true",
             ])

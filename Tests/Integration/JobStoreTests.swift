@@ -11,7 +11,7 @@ struct JobStoreTests {
     @Test("The caller is told of a success that could not be stored")
     func successNotStored() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.once("job", run: ScheduledRun("1"), ttl: .seconds(5)) { _ in
                 cluster.onAll("CONFIG", "SET", "maxmemory", "1")
@@ -24,7 +24,7 @@ struct JobStoreTests {
     @Test("Storing a success is retried during a shutdown, but not after a release", arguments: [false, true])
     func whileStoring(isReleased: Bool) async throws {
         let cluster = try await startCluster(nodes: 1)
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         let held = Locked<Lease?>(nil)
         let call = Task {
             try await redlock.once("job", run: ScheduledRun("1"), ttl: .seconds(3_600)) { run in
@@ -50,7 +50,7 @@ struct JobStoreTests {
     @Test("A caller that is cancelled while it cannot read the record gives up the lock")
     func cancelledWhileReading() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         cluster.onAll("SET", "job:redlock-job", "foreign")
         let monitor = try Conversation(["redis-cli", "-p", "\(cluster.nodes[0].port)", "monitor"])
         defer { monitor.process.signal(15) }
@@ -65,14 +65,14 @@ struct JobStoreTests {
     @Test("on three nodes", arguments: Store.links)
     func onNodes(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        try await JobChecks(one: nodes.patient(), other: nodes.patient()).all()
+        try await JobChecks(one: nodes.client(), other: nodes.client()).all()
         withExtendedLifetime(nodes) {}
     }
 
     @Test("on a cluster", arguments: [1, 4])
     func onCluster(partitions: Int) async throws {
         let cluster = try await LocalShards.start()
-        var configuration = Redlock.Configuration.patient
+        var configuration = Redlock.Configuration.forTest
         configuration.partitions = partitions
         func client() throws -> Redlock { try Redlock(nodes: [cluster.url], configuration: configuration) }
         try await JobChecks(one: client(), other: client()).all()
@@ -82,7 +82,7 @@ struct JobStoreTests {
     @Test("A node that has lost the record of a run gets it again from the next client that asks")
     func restored() async throws {
         let nodes = try await startNodes(3, on: .redis)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         let key = "job@a:redlock-run"
         try await redlock.once("job", run: "a", rememberedFor: .seconds(86_400)) { _ in }
         try await nodes.waitUntilAllHave(key)
@@ -94,7 +94,7 @@ struct JobStoreTests {
 
     @Test("A body that has released its lease has not done its run")
     func released() async throws {
-        let redlock = try await startNodes(1, on: .memory).patient()
+        let redlock = try await startNodes(1, on: .memory).client()
         await #expect(throws: RedlockError.self) {
             try await redlock.once("job", run: ScheduledRun("a")) { await $0.lease.release() }
         }
@@ -118,7 +118,7 @@ struct JobStoreTests {
     @Test("A foreign value in the place of a record stops a job only if too few other nodes are left")
     func foreignValue() async throws {
         let nodes = try await startNodes(3, on: .redis)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         nodes[0].occupy("a:redlock-job", for: .seconds(600))
         #expect(try await redlock.once("a", run: ScheduledRun("1")) { _ in true } == true)
         nodes.occupy("b:redlock-job", for: .seconds(600))

@@ -25,7 +25,7 @@ struct JobTests {
         "A body that returns because it is cancelled has not done its run", arguments: ["caller", "shutdown", "loss"])
     func cancelled(by cause: String) async throws {
         let nodes = try await startNodes(3, on: .memory)
-        let (redlock, other) = (try nodes.patient(), try nodes.patient())
+        let (redlock, other) = (try nodes.client(), try nodes.client())
         let (leases, began) = AsyncStream<Lease>.makeStream()
         let call = Task {
             try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(60)) { run in

@@ -10,7 +10,7 @@ struct LossTests {
         arguments: Store.all)
     func bodyIsCancelledAhead(on store: Store) async throws {
         let nodes = try await startNodes(on: store, hasOwnTime: true)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.withLock("resource", ttl: .seconds(4), waitingUpTo: .seconds(60)) { lease in
                 for node in nodes[..<3] { node.kill() }
@@ -54,7 +54,7 @@ struct LossTests {
         arguments: Store.all)
     func taken(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store, hasOwnTime: true)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.withLock("resource", ttl: .seconds(60)) { lease in
                 try await nodes.waitUntilAllHave("resource")
@@ -72,7 +72,7 @@ struct LossTests {
     @Test("An extension that fails leaves the lease unchanged, and deletes nothing", arguments: Store.links)
     func failedExtension(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         let lease = try await redlock.acquire("resource", ttl: .seconds(60))
         let end = lease.validUntil
         try await nodes.waitUntilAllHave("resource")
@@ -106,7 +106,7 @@ struct LossTests {
     @Test("Waiting for a loss returns nil at the release, and at cancellation", arguments: Store.all)
     func waitEnds(on store: Store) async throws {
         let nodes = try await startNodes(1, on: store)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         let lease = try await redlock.acquire("resource", ttl: .seconds(60))
         let cancelled = Task { await lease.waitForLoss() }
         cancelled.cancel()

@@ -28,7 +28,7 @@ struct NodeChangeTests {
         private let work: Task<Void, any Error>
 
         init(_ nodes: [String], _ sum: Sum) throws {
-            let redlock = try Redlock.patient(nodes)
+            let redlock = try Redlock.forTest(nodes)
             work = Task { [additions, isEnding] in
                 while !isEnding.withLock({ $0 }) {
                     try await redlock.withLock("sum", ttl: .seconds(20), waitingUpTo: .seconds(300)) { _ in
@@ -89,9 +89,9 @@ struct NodeChangeTests {
     func stages() async throws {
         let cluster = try await startCluster(nodes: 4)
         let (old, new) = (cluster.urls[0...1], cluster.urls[2...3])
-        let early = try Redlock.patient(Array(old))
-        let middle = try Redlock.patient(old + ["|"] + new)
-        let late = try Redlock.patient(Array(new))
+        let early = try Redlock.forTest(Array(old))
+        let middle = try Redlock.forTest(old + ["|"] + new)
+        let late = try Redlock.forTest(Array(new))
         for (holder, other) in [(early, middle), (middle, early), (middle, late), (late, middle)] {
             let lease = try await holder.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(60))
             #expect(try await other.tryLock("r", ttl: .seconds(60)) == nil)

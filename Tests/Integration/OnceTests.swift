@@ -11,7 +11,7 @@ struct OnceTests {
     @Test("The release leaves the rest of the minimum hold, which keeps other clients out", arguments: Store.links)
     func minimumHold(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let (one, other) = (try nodes.patient(), try nodes.patient())
+        let (one, other) = (try nodes.client(), try nodes.client())
         try await one.withLock(
             "job", .exclusive(holdingAtLeast: .seconds(600)), ttl: .seconds(5), waitingUpTo: .seconds(60)
         ) { _ in
@@ -35,7 +35,7 @@ struct OnceTests {
     @Test("A minimum hold that is over lets a waiting client in", arguments: Store.all)
     func minimumHoldEnds(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let (one, other) = (try nodes.patient(), try nodes.patient())
+        let (one, other) = (try nodes.client(), try nodes.client())
         try await one.withLock(
             "job", .exclusive(holdingAtLeast: .milliseconds(600)), ttl: .seconds(5), waitingUpTo: .seconds(60)
         ) { _ in }
@@ -63,11 +63,6 @@ struct OnceTests {
 
 @Suite("redlock run for a run, for a minimum time, and forever")
 struct OnceCommandTests {
-    private static func run(_ cluster: LocalCluster?, _ words: [String]) async throws -> Programs.Outcome {
-        let nodes = cluster?.urls.flatMap { ["--node", $0] } ?? []
-        return try await Programs.run([Programs.redlock, "run"] + nodes + words)
-    }
-
     @Test("--once runs the command once for a run; then the exit code is 77, or 0 with --once-ok")
     func once() async throws {
         let cluster = try await startCluster(nodes: 3)
@@ -75,7 +70,7 @@ struct OnceCommandTests {
         let slot = ["--once", "2026-12-01T03:00", "--retry-delay", "1ms"]
         func run(_ options: [String], exiting code: Int = 0) async throws -> Programs.Outcome {
             let nodes = cluster.urls.flatMap { ["--node", $0] }
-            return try await Programs.run(["env", "CODE=\(code)", Programs.redlock, "run"] + nodes + options + job)
+            return try await Programs.run(["env", "CODE=\(code)"] + CLI.words(["run"]) + nodes + options + job)
         }
         #expect(try await run(slot, exiting: 3).status == .exited(3))
         let first = try await run(slot)
@@ -102,14 +97,14 @@ struct OnceCommandTests {
                 for number in 0..<20 {
                     group.addTask {
                         // Every third command fails, and another takes over.
-                        try await Self.run(
-                            cluster,
+                        try await CLI.run(
                             [
+                                "run",
                                 "--ttl", "5s", "--wait", "60s", "--node-timeout", "5s", "--attempts", "20",
                                 "--retry-delay", "1ms", "--once", slot, "job", "--",
                                 "sh",
                                 "-c", "exit \(number % 3 == 0 ? 9 : 0)",
-                            ])
+                            ], on: cluster.urls)
                     }
                 }
                 return try await group.reduce(into: []) { $0.append($1.status) }
@@ -124,11 +119,12 @@ struct OnceCommandTests {
     func every() async throws {
         let cluster = try await startCluster(nodes: 3)
         let daily = ["--every", "1d+\(time(nil) % 86_400)s", "job", "--", "sh", "-c", "echo $REDLOCK_RUN"]
-        let first = try await Self.run(cluster, daily)
+        let first = try await CLI.run(["run"] + daily, on: cluster.urls)
         #expect(first.status == .exited(0) && first.lines.first?.hasSuffix("Z") == true, "\(first.lines)")
-        #expect(try await Self.run(cluster, daily).status == .exited(77))
-        #expect(try await Self.run(cluster, ["--at-least", "10m", "r", "--", "true"]).status == .exited(0))
-        #expect(try await Self.run(cluster, ["-n", "r", "--", "true"]).status == .exited(75))
+        #expect(try await CLI.run(["run"] + daily, on: cluster.urls).status == .exited(77))
+        #expect(
+            try await CLI.run(["run", "--at-least", "10m", "r", "--", "true"], on: cluster.urls).status == .exited(0))
+        #expect(try await CLI.run(["run", "-n", "r", "--", "true"], on: cluster.urls).status == .exited(75))
     }
 
     @Test("--forever starts the command again, with the lock released in between, until a signal ends it")
@@ -137,7 +133,7 @@ struct OnceCommandTests {
         let nodes = cluster.urls.flatMap { ["--node", $0] }
         let script = "echo begins; read line || sleep 600; exit 3"
         let service = try Conversation(
-            [Programs.redlock, "run"] + nodes + ["--forever", "service", "--", "sh", "-c", script])
+            CLI.words(["run"]) + nodes + ["--forever", "service", "--", "sh", "-c", script])
         await service.expect("begins")
         service.write("end")
         let restart = await service.readLine()
@@ -164,7 +160,7 @@ struct OnceCommandTests {
             (["--forever", "--every", "1d"], "--every cannot be combined with --forever"),
         ])
     func usage(_ options: [String], _ words: String) async throws {
-        let outcome = try await Self.run(nil, options + ["r", "--", "true"])
+        let outcome = try await CLI.run(["run"] + options + ["r", "--", "true"])
         #expect(outcome.status == .exited(64))
         #expect(outcome.lines[0].contains(words), "\(outcome.lines)")
     }

@@ -9,7 +9,7 @@ struct OperatingTests {
     @Test("health is false while the node refuses writes, and recovers without any request", arguments: Store.allCases)
     func health(on store: Store) async throws {
         let nodes = try await startNodes(1, on: store)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         try await eventually("it is healthy") { await redlock.health.hasQuorum }
         nodes[0].refuse(.outOfMemory)
         try await eventually("it is unhealthy") { await !redlock.health.hasQuorum }
@@ -21,7 +21,7 @@ struct OperatingTests {
     @Test("a key that never expires ends the wait only if it keeps a quorum out")
     func permanentKey() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         cluster.nodes[0].command("SET", "r", "data")
         cluster.nodes[1].command("SET", "r", "data", "EX", "600")
         #expect(try await redlock.tryLock("r") == nil)
@@ -59,7 +59,7 @@ struct OperatingTests {
     @Test("list shows the held locks with a prefix, over several pages", arguments: OtherStore.all)
     func list(on store: OtherStore) async throws {
         let server = try await store.start()
-        let redlock = try Redlock.patient([server.url])
+        let redlock = try Redlock.forTest([server.url])
         let names = (0..<1_010).map { "job:\($0)" } + ["a", "z"]
         let leases = try await withThrowingTaskGroup(of: Lease.self) { group in
             for name in names {
@@ -70,8 +70,8 @@ struct OperatingTests {
             return try await group.reduce(into: [Lease]()) { $0.append($1) }
         }
         await leases.first { $0.resource == "job:7" }?.release()
-        let listed = try await Programs.run([
-            Programs.redlock, "list", "--timeout", "60s", "--node", server.url, "job:",
+        let listed = try await CLI.run([
+            "list", "--timeout", "60s", "--node", server.url, "job:",
         ])
         #expect(listed.status == .exited(0) && listed.lines.count == 1_009, "\(listed.lines.suffix(3))")
         await withDiscardingTaskGroup { group in
@@ -86,7 +86,7 @@ struct OperatingTests {
     func denied(on store: SQLStore) async throws {
         let server = try await store.start()
         for user in ["client:wrong", "poor:secret"] {
-            let redlock = try Redlock.patient([server.url(user: user)])
+            let redlock = try Redlock.forTest([server.url(user: user)])
             let error = await #expect(throws: RedlockError.self) {
                 try await redlock.acquire("r", waitingUpTo: .seconds(30))
             }
@@ -105,7 +105,7 @@ struct OperatingTests {
         successor.occupy("resource", for: .seconds(3_000))
         let url = former.url.replacing("/locks", with: ",localhost:\(successor.port)/locks")
         func answer() async throws -> String {
-            let redlock = try Redlock.patient([url])
+            let redlock = try Redlock.forTest([url])
             return try await redlock.shuttingDown { await redlock.answer() }
         }
         // On a busy machine, the successor may be too slow for the first dial.
@@ -129,12 +129,12 @@ struct OperatingTests {
         let silent = try await startCluster(nodes: 1)
         silent.nodes[0].pause()
         let hosts = "127.0.0.1:\(silent.nodes[0].port),127.0.0.1:\(standby.port),localhost"
-        let redlock = try Redlock.patient(Redlock.nodes(inList: primary.url.replacing("127.0.0.1", with: hosts)))
+        let redlock = try Redlock.forTest(Redlock.nodes(inList: primary.url.replacing("127.0.0.1", with: hosts)))
         try await redlock.withLock("r", waitingUpTo: .seconds(60)) { _ in #expect(primary.value(of: "r") != nil) }
         try standby.promote()
         let both = primary.url.replacing("127.0.0.1", with: "127.0.0.1:\(standby.port),localhost")
-        let diagnosis = try await Programs.run([
-            Programs.redlock, "doctor", "--json", "--timeout", "60s", "--node", both,
+        let diagnosis = try await CLI.run([
+            "doctor", "--json", "--timeout", "60s", "--node", both,
         ])
         #expect(diagnosis.lines.joined().contains("several of its hosts"))
         primary.kill()

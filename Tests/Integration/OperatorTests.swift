@@ -160,7 +160,7 @@ struct OperatorTests {
             "t=$($ACQUIRE --ttl 60s r); REDLOCK_NODES=${REDLOCK_NODES//127.0.0.1/localhost} $R release --node-timeout 10s $t"
         )
         let error = await #expect(throws: RedlockError.self) {
-            try await Redlock.patient(cluster.urls).adopt(LeaseTicket(ticket)!, autoRenew: false)
+            try await Redlock.forTest(cluster.urls).adopt(LeaseTicket(ticket)!, autoRenew: false)
         }
         #expect(error?.message.contains("key prefix 'p:'") == true)
     }

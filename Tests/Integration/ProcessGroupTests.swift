@@ -91,7 +91,7 @@ struct ProcessGroupTests {
     @Test("The command of an inner run can read from the terminal")
     func nestedPrompt() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let run = "\(Programs.redlock) run --quarantine off --node-timeout 10s --node \(cluster.urls[0])"
+        let run = CLI.line(["run"], on: [cluster.urls[0]])
         let terminal = try Terminal(running: "set -m; \(run) a -- \(run) b -- sh -c 'read x; exit $x'; exit $?")
         terminal.type("7\n")
         #expect(await terminal.status() == .exited(7))
@@ -109,7 +109,7 @@ struct ProcessGroupTests {
     @Test("--forever ends with the shell of its terminal")
     func hangUp() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let run = "\(Programs.redlock) run --quarantine off --node-timeout 10s --node \(cluster.urls[0])"
+        let run = CLI.line(["run"], on: [cluster.urls[0]])
         let terminal = try Terminal(running: "\(run) --forever r -- sh -c 'echo $PPID begins; exec sleep 600' & read x")
         let line = await terminal.read { $0.contains("begins") }
         let process = try #require(line.split(whereSeparator: \.isWhitespace).dropLast().last.flatMap { pid_t($0) })

@@ -36,7 +36,7 @@ struct ProcessTests {
         await worker.expect("held")
         worker.process.signal(SIGSTOP)
 
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .seconds(60))
         // On one node the worker's key may have outlived our attempt, so look for a value that two nodes have.
         let values = cluster.values(of: "resource").compactMap(\.self)

@@ -25,7 +25,7 @@ struct QuarantineTests {
     func shared(commands: [[String]]) async throws {
         let cluster = try await startCluster(nodes: 1)
         for command in commands { cluster.nodes[0].command(command) }
-        let (redlock, events) = try Redlock.guarded(cluster.urls, quarantine: .seconds(3))
+        let (redlock, events) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
         await (try redlock.acquire("resource", ttl: .seconds(3), waitingUpTo: .seconds(60), autoRenew: false)).release()
         #expect(commands.isEmpty || events.events.contains { $0.kind == .nodeQuarantineEnded })
         await redlock.shutdown()
@@ -73,7 +73,7 @@ struct QuarantineTests {
         arguments: [[["REPLICAOF", "127.0.0.1", "1"], ["REPLICAOF", "NO", "ONE"]], [["FLUSHALL"]]])
     func openConnection(commands: [[String]]) async throws {
         let cluster = try await startDeclaredCluster(nodes: 1)
-        let (redlock, events) = try Redlock.guarded(cluster.urls)
+        let (redlock, events) = try Redlock.withQuarantine(cluster.urls)
         let lease = try await redlock.acquire("held", ttl: .seconds(600))
         for command in commands { cluster.nodes[0].command(command) }
         await events.wait(for: .renewed)
@@ -85,7 +85,7 @@ struct QuarantineTests {
     @Test("After a restart, `run -n` gives up beside a holder, and does not wait until the quarantine ends")
     func heldAfterRestart() async throws {
         let cluster = try await startDeclaredCluster(nodes: 1, persistence: .none)
-        let (redlock, _) = try Redlock.guarded(cluster.urls)
+        let (redlock, _) = try Redlock.withQuarantine(cluster.urls)
         let lease = try await redlock.acquire("r", ttl: .seconds(600))
         try await RedisNode(server: cluster.nodes[0]).restart()
         try await eventually("the holder has reclaimed its key") { cluster.hasKey("r") }
@@ -202,7 +202,7 @@ struct QuarantineTests {
     @Test("A lock is one SET; clocks are read at intervals, however many locks are taken")
     func traffic() async throws {
         let cluster = try await startDeclaredCluster(nodes: 1)
-        let (redlock, _) = try Redlock.guarded(cluster.urls)
+        let (redlock, _) = try Redlock.withQuarantine(cluster.urls)
         #expect(await redlock.answer() == "granted")
         cluster.nodes[0].command("CONFIG", "RESETSTAT")
         let start = ContinuousClock.now

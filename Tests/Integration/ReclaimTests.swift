@@ -59,7 +59,7 @@ struct ReclaimTests {
     @Test("`redlock break` ends a lease during a quarantine")
     func broken() async throws {
         let cluster = try await startDeclaredCluster(nodes: 1, persistence: .none)
-        let (redlock, _) = try Redlock.guarded(cluster.urls)
+        let (redlock, _) = try Redlock.withQuarantine(cluster.urls)
         let lease = try await redlock.acquire("resource", ttl: Self.ttl)
         try await cluster.restart()
         try await eventually("the key is back") { cluster.hasKey("resource") }
@@ -76,7 +76,7 @@ struct ReclaimTests {
     func deposed() async throws {
         let cluster = try await startDeclaredCluster(nodes: 2, persistence: .none)
         let (address, spare) = (cluster.nodes[0], cluster.nodes[1])
-        let (redlock, _) = try Redlock.guarded([address.url])
+        let (redlock, _) = try Redlock.withQuarantine([address.url])
         try await spare.follow(address)
         // The replica never gets the key.
         spare.command("REPLICAOF", "NO", "ONE")

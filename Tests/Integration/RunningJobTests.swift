@@ -39,9 +39,8 @@ struct RunningJobTests {
 
     private func run(through event: Event) async throws {
         let (urls, happen) = try await servers(for: event)
-        // Through a shell, because `Programs` would add the options for tests.
         let nodes = "REDLOCK_NODES=\(urls.joined(separator: ","))"
-        let redlock = ["env", nodes, "sh", "-c", "exec \(Programs.redlock) \"$@\"", "sh"]
+        let redlock = ["env", nodes, Programs.redlock]
         #expect(try await Programs.run(redlock + ["init"]).status == .exited(0), "\(event)")
         let work = "trap 'exit 0' TERM; echo started; while :; do sleep 0.1; done"
         let job = try Conversation(redlock + ["run", "job", "--", "sh", "-c", work])

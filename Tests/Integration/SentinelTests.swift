@@ -45,7 +45,7 @@ struct SentinelTests {
         let set = try await LocalSentinels.start(downAfter: how == "planned" ? 600_000 : 2_000)
         try await onOwnThread { try set.waitUntilWatched() }
         let (primary, replica) = (set.servers.nodes[0], set.servers.nodes[1])
-        let (redlock, events) = try Redlock.guarded([set.url])
+        let (redlock, events) = try Redlock.withQuarantine([set.url])
         let lease = try await redlock.acquire("r", ttl: Self.hour, autoRenew: false)
         try await eventually("the replica has the key") { replica.command("EXISTS", "r") == .integer(1) }
         replica.command("CONFIG", "SET", "replica-read-only", "no")
@@ -133,7 +133,7 @@ struct SentinelTests {
         // Without the others, only this test and the client connect to it.
         let sentinel = set.sentinels.nodes[0]
         for other in set.sentinels.nodes.dropFirst() { other.kill() }
-        let (redlock, events) = try Redlock.guarded(["redis+sentinel://127.0.0.1:\(sentinel.port)/main"])
+        let (redlock, events) = try Redlock.withQuarantine(["redis+sentinel://127.0.0.1:\(sentinel.port)/main"])
         try await redlock.withLock("r", ttl: .seconds(12)) { _ in
             let before = connections(of: sentinel)
             await events.wait(for: .renewed)
@@ -164,8 +164,8 @@ struct SentinelTests {
         let set = try await LocalSentinels.start()
         try await onOwnThread { try set.waitUntilWatched() }
         let replica = set.servers.nodes[1]
-        let (first, _) = try Redlock.guarded([set.url])
-        let (second, events) = try Redlock.guarded([set.url])
+        let (first, _) = try Redlock.withQuarantine([set.url])
+        let (second, events) = try Redlock.withQuarantine([set.url])
         let earlier = try await first.acquire("r", ttl: Self.hour)
         try await eventually("the replica has the key") { replica.command("EXISTS", "r") == .integer(1) }
         replica.command("REPLICAOF", "NO", "ONE")

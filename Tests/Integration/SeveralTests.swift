@@ -11,7 +11,7 @@ struct SeveralTests {
     func ring() async throws {
         let nodes = try await startNodes(3, on: .redis)
         let names = ["a", "b", "c", "d"].map { Resource($0) }
-        let redlocks = try names.map { _ in try nodes.patient() }
+        let redlocks = try names.map { _ in try nodes.client() }
         let inside = Locked<[Resource: Int]>([:])
         let wasShared = Locked(false)
         try await withThrowingTaskGroup { group in
@@ -47,7 +47,7 @@ struct SeveralTests {
     @Test("A client of the documentation's algorithm excludes them, and is excluded from each of them")
     func foreign() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         try await redlock.withLock(["a", "b"], ttl: .seconds(10), waitingUpTo: .seconds(60)) { _ in
             for name in ["a", "b"] {
                 // One node may not have answered yet.
@@ -67,7 +67,7 @@ struct SeveralTests {
     @Test("Readers of one name keep a writer of several out")
     func readers() async throws {
         let nodes = try await startNodes(3, on: .redis)
-        let (reader, writer) = (try nodes.patient(), try nodes.patient())
+        let (reader, writer) = (try nodes.client(), try nodes.client())
         try await reader.withLock("b", .shared, ttl: .seconds(10), waitingUpTo: .seconds(60)) { _ in
             let error = await #expect(throws: RedlockError.self) {
                 try await writer.acquire(["a", "b"], ttl: .seconds(10))
@@ -82,7 +82,7 @@ struct SeveralTests {
     @Test("They are extended, repaired and released on nodes that restart, with one fencing token")
     func repaired() async throws {
         let cluster = try await startCluster(nodes: 3)
-        var configuration = Redlock.Configuration.patient
+        var configuration = Redlock.Configuration.forTest
         configuration.fencing = true
         let redlock = try Redlock(nodes: cluster.urls, configuration: configuration)
         let lease = try await redlock.acquire(
@@ -104,9 +104,9 @@ struct SeveralTests {
     @Test("redlock run holds all of its resources, and names them to the command")
     func command() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let run = [Programs.redlock, "run"] + cluster.urls.flatMap { ["--node", $0] }
+        let run = CLI.words(["run"], on: cluster.urls)
         let inner =
-            [Programs.redlock, "run", "--nonblock"] + cluster.urls.flatMap { ["--node", $0] } + ["b", "--", "true"]
+            CLI.words(["run", "--nonblock"], on: cluster.urls) + ["b", "--", "true"]
         let outcome = try await Programs.run(
             run + ["b", "a", "--", "sh", "-c", "echo $REDLOCK_RESOURCE; \"$@\" || echo $?", "-"] + inner)
         #expect(outcome.lines.first == "a b")
@@ -124,8 +124,7 @@ struct SeveralTests {
             ((0..<33).map(String.init), "33 resources"),
         ])
     func usage(_ words: [String], _ message: String) async throws {
-        let outcome = try await Programs.run(
-            [Programs.redlock, "run", "--node", "redis://127.0.0.1:1"] + words + ["--", "true"])
+        let outcome = try await CLI.run(["run", "--node", "redis://127.0.0.1:1"] + words + ["--", "true"])
         #expect(outcome.status == .exited(64))
         #expect(outcome.lines[0].contains(message), "\(outcome.lines)")
     }

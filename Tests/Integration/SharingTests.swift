@@ -40,7 +40,7 @@ struct SharedLockTests {
     @Test("Readers hold beside each other; a writer waits for all of them", arguments: Store.all)
     func readers(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let (one, other) = (try nodes.patient(), try nodes.patient())
+        let (one, other) = (try nodes.client(), try nodes.client())
         try await one.withLock("r", .shared, ttl: .seconds(10)) { _ in
             try await other.withLock("r", .shared, ttl: .seconds(10)) { _ in }
             // In the same process too.
@@ -62,7 +62,7 @@ struct SharedLockTests {
     @Test("A reader cannot become a writer: the error comes at once", arguments: Store.all)
     func upgrade(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         try await redlock.withLock("r", .shared, ttl: .seconds(10)) { _ in
             for reentrant in [false, true] {
                 let error = await #expect(throws: RedlockError.self) {
@@ -79,7 +79,7 @@ struct SharedLockTests {
     @Test("Readers and writers of several processes never mix, and all get their turn", arguments: Store.all)
     func mixed(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let redlocks = try (0..<4).map { _ in try nodes.patient() }
+        let redlocks = try (0..<4).map { _ in try nodes.client() }
         let room = Room()
         try await withThrowingTaskGroup { group in
             for (number, redlock) in redlocks.enumerated() {
@@ -109,7 +109,7 @@ struct SharedLockTests {
         cluster.onAll("SET", "r", "redlock:readers", "PX", "600000")
         cluster.onAll(
             "ZADD", "r{r}:redlock-holders", "\((time(nil) + 2) * 1_000)", "r " + String(repeating: "d", count: 40))
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         let lease = try await redlock.withLock("r", .shared, ttl: .seconds(10)) { lease in
             try await Task.sleep(for: .seconds(3))
             try await lease.extend()
@@ -124,7 +124,7 @@ struct SharedLockTests {
     @Test("A client of the documentation's algorithm excludes readers, and is excluded by them")
     func foreign() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         try await redlock.withLock("r", .shared, ttl: .seconds(10)) { _ in
             // One node may not have answered yet.
             let refusals = cluster.nodes.count { $0.command("SET", "r", "other", "NX", "PX", "1000") == .null }
@@ -144,7 +144,7 @@ struct PermitTests {
     @Test("Of two permits, two are held, and a third client waits for one", arguments: Store.all)
     func two(store: Store) async throws {
         let nodes = try await startNodes(5, on: store)
-        let redlocks = try (0..<3).map { _ in try nodes.patient() }
+        let redlocks = try (0..<3).map { _ in try nodes.client() }
         try await redlocks[0].withLock("p", .permit(of: 2), ttl: .seconds(10), waitingUpTo: .seconds(60)) { first in
             try await redlocks[1].withLock("p", .permit(of: 2), ttl: .seconds(10), waitingUpTo: .seconds(60)) {
                 second in
@@ -162,7 +162,7 @@ struct PermitTests {
     @Test("There are never more holders than permits", arguments: Store.all)
     func never(store: Store) async throws {
         let nodes = try await startNodes(5, on: store)
-        let redlocks = try (0..<6).map { _ in try nodes.patient() }
+        let redlocks = try (0..<6).map { _ in try nodes.client() }
         let room = Room()
         try await withThrowingTaskGroup { group in
             for redlock in redlocks {
@@ -184,7 +184,7 @@ struct PermitTests {
     @Test("With all permits but one taken, the free one is found in at most three attempts, without a wait")
     func lastOne() async throws {
         let nodes = try await startNodes(5, on: .memory)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         var leases: [Lease] = []
         for _ in 0..<9 { leases.append(try await redlock.acquirePermit("p", of: 10)) }
         var attempts: [Int] = []
@@ -203,7 +203,7 @@ struct PermitTests {
     @Test("Another number of permits is an error that names the right one", arguments: Store.all)
     func otherNumber(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let (one, other) = (try nodes.patient(), try nodes.patient())
+        let (one, other) = (try nodes.client(), try nodes.client())
         try await one.withLock("p", .permit(of: 3), ttl: .seconds(10)) { _ in
             let error = await #expect(throws: RedlockError.self) {
                 try await other.withLock("p", .permit(of: 4), ttl: .seconds(10), waitingUpTo: .seconds(3_600)) { _ in }
@@ -250,7 +250,7 @@ struct SharingCommandTests {
                 group.addTask {
                     let nodes = cluster.urls.flatMap { ["--node", $0] }
                     let command = try Conversation(
-                        [Programs.redlock, "run"] + nodes + ["--ttl", "10s", "--wait", "120s", "--node-timeout", "5s"]
+                        CLI.words(["run"]) + nodes + ["--ttl", "10s", "--wait", "120s", "--node-timeout", "5s"]
                             + kind.options + ["r", "--", "sh", "-c", "echo begin; read line; echo end"])
                     let first = await command.readLine()
                     #expect(first == "begin")
@@ -294,7 +294,7 @@ struct SharingCommandTests {
         let cluster = try await startCluster(nodes: 3)
         let words = ["--permits", "1", "r", "--", "sh", "-c", "echo $REDLOCK_PERMIT"]
         let nodes = cluster.urls.flatMap { ["--node", $0] }
-        #expect(try await Programs.run([Programs.redlock, "run"] + nodes + words).lines == ["0"])
+        #expect(try await CLI.run(["run"] + nodes + words).lines == ["0"])
     }
 
     @Test(
@@ -307,7 +307,7 @@ struct SharingCommandTests {
             (["--shared", "--fencing"], "--fencing cannot be combined with --shared"),
         ])
     func usage(_ options: [String], _ words: String) async throws {
-        let outcome = try await Programs.run([Programs.redlock, "run"] + options + ["r", "--", "true"])
+        let outcome = try await CLI.run(["run"] + options + ["r", "--", "true"])
         #expect(outcome.status == .exited(64))
         #expect(outcome.lines[0].contains(words), "\(outcome.lines)")
     }

@@ -34,7 +34,7 @@ struct StartTests {
         let nodes = cluster.urls.joined(separator: ",")
         let worker = try Conversation([Programs.worker, "stop", nodes, "resource", "3000", "60000"])
         try await awaitLapse(worker.process, cluster)
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .seconds(60))
         worker.process.signal(SIGCONT)
         try await awaitWait(cluster)
@@ -69,7 +69,7 @@ struct StartTests {
         let shim = try await Programs.shim("stop")
         for _ in 1...100 {
             let program = try Conversation(
-                preloading(shim) + ["REDLOCK_STOP_BEFORE=\"acquired\"", Programs.redlock, "run"]
+                preloading(shim) + ["REDLOCK_STOP_BEFORE=\"acquired\""] + CLI.words(["run"])
                     + ["--json", "--ttl", "2s", "--wait", "60s"] + nodes + [
                         "resource", "--", "sh", "-c", "echo body; exec cat",
                     ])
@@ -82,7 +82,7 @@ struct StartTests {
                 continue
             }
             try await awaitLapse(program.process, cluster)
-            let redlock = try Redlock.patient(cluster.urls)
+            let redlock = try Redlock.forTest(cluster.urls)
             let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .seconds(60))
             program.process.signal(SIGCONT)
             try await eventually("it waits, or was stopped between its check and the start") {

@@ -46,7 +46,7 @@ struct StatusTests {
     @Test("readers, permits and work that is done are named as such", arguments: Store.all)
     func kinds(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let (one, other) = (try nodes.patient(), try nodes.patient())
+        let (one, other) = (try nodes.client(), try nodes.client())
         func read(_ redlock: Redlock) async throws -> Lease {
             let deadline = redlock.deadline(after: .seconds(60))
             return try await redlock.acquire("r", .shared, ttl: .seconds(60), until: deadline, renewal: .off)
@@ -76,7 +76,7 @@ struct StatusTests {
     @Test("one call tells of many locks, and of clients of other libraries")
     func many() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         for node in cluster.nodes { node.command("SET", "foreign", "somebody", "PX", "60000") }
         cluster.nodes[0].command("SET", "leftover", "somebody", "PX", "60000")
         for (index, node) in cluster.nodes.enumerated() { node.command("SET", "split", "\(index)", "PX", "60000") }
@@ -120,7 +120,7 @@ struct StatusTests {
             node.command("ACL", "SETUSER", "looker", "on", ">p", "~lock:*", "~{lock:*", "&*", "+get", "+pttl", "+ping")
                 == .status("OK"))
         node.command("CONFIG", "RESETSTAT")
-        let redlock = try Redlock.patient(["redis://looker:p@127.0.0.1:\(node.port)"])
+        let redlock = try Redlock.forTest(["redis://looker:p@127.0.0.1:\(node.port)"])
         let status = try await redlock.status(of: "lock:r")
         #expect(status.state == .held)
         #expect(status.waiters.isEmpty)
@@ -136,7 +136,7 @@ struct StatusTests {
         }
         // Without that permission, the node says so.
         node.command("ACL", "SETUSER", "looker", "-get")
-        let blind = try Redlock.patient(["redis://looker:p@127.0.0.1:\(node.port)"])
+        let blind = try Redlock.forTest(["redis://looker:p@127.0.0.1:\(node.port)"])
         let failure = try await blind.status(of: "lock:r").nodes[0].failure
         #expect(failure?.kind == .errorReply)
         #expect(failure?.detail.contains("NOPERM") == true)
@@ -146,11 +146,6 @@ struct StatusTests {
 
 @Suite("redlock status")
 struct StatusCommandTests {
-    private func status(_ cluster: LocalCluster, _ words: String...) async throws -> Programs.Outcome {
-        try await Programs.run(
-            [Programs.redlock, "status", "--timeout", "30s"] + cluster.urls.flatMap { ["--node", $0] } + words)
-    }
-
     private func set(_ cluster: LocalCluster, _ key: String, _ values: [String]) {
         for (node, value) in zip(cluster.nodes, values) { node.command("SET", key, value, "PX", "600000") }
     }
@@ -179,7 +174,7 @@ struct StatusCommandTests {
         set(cluster, "held", Array(repeating: "\(Self.token) web-3 pid=7", count: 3))
         set(cluster, "split", ["a", "b", "c"])
         for (name, code) in [("held", 0), ("free", 1), ("split", 2)] as [(String, Int32)] {
-            let (lines, status) = try await status(cluster, "--json", name)
+            let (lines, status) = try await CLI.run(["status", "--json", name], on: cluster.urls)
             #expect(status == .exited(code), "\(lines)")
             let line = try JSONDecoder().decode(Line.self, from: Data(try #require(lines.first).utf8))
             #expect(line.schema == "redlock-status" && line.resource == name && line.state == name)
@@ -189,21 +184,23 @@ struct StatusCommandTests {
             #expect(line.owner_id == Self.token && line.holder == "web-3 pid=7" && line.keys == 3)
             #expect(line.nodes.allSatisfy { $0.owner_id == Self.token && $0.remaining_us ?? 0 > 0 })
         }
-        #expect(try await status(cluster, "held", "free", "split").status == .exited(2), "the highest code")
+        #expect(
+            try await CLI.run(["status", "held", "free", "split"], on: cluster.urls).status == .exited(2),
+            "the highest code")
         for node in cluster.nodes[1...] { node.kill() }
-        #expect(try await status(cluster, "held").status == .exited(69))
+        #expect(try await CLI.run(["status", "held"], on: cluster.urls).status == .exited(69))
     }
 
     @Test("people get a table: a line for each node of one lock, or for each of several locks")
     func table() async throws {
         let cluster = try await startCluster(nodes: 3)
         set(cluster, "one", Array(repeating: "\(Self.token) web-3 pid=7", count: 3))
-        let page = try await status(cluster, "one").lines
+        let page = try await CLI.run(["status", "one"], on: cluster.urls).lines
         #expect(page.count == 6, "\(page)")
         #expect(page[1].contains("9f86d081884c  web-3 pid=7"))
         #expect(page[5].hasPrefix("'one' is held by web-3 (pid 7), owner 9f86d081884c, for another "))
         #expect(page[5].hasSuffix(", on 3 of 3 nodes."))
-        let table = try await status(cluster, "one", "two").lines
+        let table = try await CLI.run(["status", "one", "two"], on: cluster.urls).lines
         #expect(table.count == 3)
         #expect(table[1].hasPrefix("one") && table[1].contains("held") && table[1].hasSuffix("web-3 pid=7"))
         #expect(table[2].hasPrefix("two") && table[2].contains("free"))
@@ -218,25 +215,26 @@ struct StatusCommandTests {
         set(cluster, "other", ["x", "x", "x"])
         set(cluster, "l*ck:c", ["x", "x", "x"])
         func names(_ words: String...) async throws -> [String] {
-            try await Programs.run(
-                [Programs.redlock, "status", "--json", "--timeout", "30s"] + cluster.urls.flatMap { ["--node", $0] }
-                    + words
+            try await CLI.run(
+                ["status", "--json"]
+                    + words, on: cluster.urls
             ).lines.map { try JSONDecoder().decode(Line.self, from: Data($0.utf8)).resource }
         }
         #expect(try await names("--prefix", "lock:") == ["lock:a", "lock:b"])
         #expect(try await names("--prefix", "l*") == ["l*ck:c"])
         #expect(try await names("--key-prefix", "lock:", "--prefix", "") == ["a", "b"])
-        let none = try await status(cluster, "--prefix", "nothing:")
+        let none = try await CLI.run(["status", "--prefix", "nothing:"], on: cluster.urls)
         #expect(none.status == .exited(1) && none.lines == ["no lock with this prefix is held"])
     }
 
     @Test("--watch prints a line for each change")
     func watch() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let program = try Conversation([
-            Programs.redlock, "status", "--watch", "--interval", "100ms", "--timeout", "30s", "--node", cluster.urls[0],
-            "r",
-        ])
+        let program = try Conversation(
+            CLI.words([
+                "status", "--watch", "--interval", "100ms", "--node", cluster.urls[0],
+                "r",
+            ]))
         #expect(await program.readLine()?.hasSuffix(" 'r' is free") == true)
         cluster.nodes[0].command("SET", "r", "somebody", "PX", "600000")
         #expect(await program.readLine()?.contains(" 'r' is held by another program (value: somebody)") == true)
@@ -270,8 +268,7 @@ struct StatusCommandTests {
             ([""], "the resource name is empty"),
         ])
     func mistakes(words: [String], message: String) async throws {
-        let (lines, status) = try await Programs.run(
-            [Programs.redlock, "status", "--node", "redis://127.0.0.1:1"] + words)
+        let (lines, status) = try await CLI.run(["status", "--node", "redis://127.0.0.1:1"] + words)
         #expect(status == .exited(64))
         #expect(lines.first?.contains(message) == true, "\(lines)")
     }

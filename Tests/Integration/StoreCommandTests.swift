@@ -14,7 +14,7 @@ struct SQLCommandTests {
     private typealias Outcome = (text: String, status: ChildProcess.Status)
 
     private static func redlock(_ words: String...) async throws -> Outcome {
-        let outcome = try await Programs.run([Programs.redlock] + words)
+        let outcome = try await CLI.run(words)
         return (Self.words(in: outcome.lines.joined(separator: " ")), outcome.status)
     }
 
@@ -167,8 +167,8 @@ struct StoreNumberTests {
         server.setFencingNumber(of: "r", to: 1_000_000)
         for text in ["1700000000000000", "", "#bad"] {
             server.setLowWaterMark(text: text)
-            let outcome = try await Programs.run([
-                Programs.redlock, "admin", "forget-counters", "--older-than", "1h", "--node", server.url,
+            let outcome = try await CLI.run([
+                "admin", "forget-counters", "--older-than", "1h", "--node", server.url,
             ])
             #expect(outcome.status == .exited(69) && server.fencingCounter(of: "r") == 1_000_000, "\(text)")
         }

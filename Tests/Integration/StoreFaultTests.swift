@@ -82,7 +82,7 @@ struct SQLFaultTests {
         let primary = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin"])).declaredEmpty()
         #expect(try await Redlock.firstAnswer(of: primary.url) == "granted")
         let standby = try await primary.standby()
-        let (redlock, events) = try Redlock.guarded([standby.url])
+        let (redlock, events) = try Redlock.withQuarantine([standby.url])
         let replica = await #expect(throws: RedlockError.self) {
             try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(2))
         }
@@ -94,7 +94,7 @@ struct SQLFaultTests {
         await redlock.shutdown()
 
         // A new client sees a server that has been running for a while.
-        let (newcomer, handshakes) = try Redlock.guarded([standby.url])
+        let (newcomer, handshakes) = try Redlock.withQuarantine([standby.url])
         await handshakes.wait(for: .nodeQuarantined)
         await newcomer.shutdown()
     }

@@ -13,7 +13,7 @@ struct StoreIdentityTests {
         arguments: OtherStore.all)
     func restart(on store: OtherStore) async throws {
         let server = try await store.start().declaredEmpty()
-        let (redlock, events) = try Redlock.guarded([server.url])
+        let (redlock, events) = try Redlock.withQuarantine([server.url])
         let lease = try await redlock.acquire("held", ttl: .seconds(600))
         try await server.restart()
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
@@ -40,7 +40,7 @@ struct StoreIdentityTests {
             Programs.redlock, "acquire", "--node-timeout", "10s", "--node", server.url, "r",
         ])
         #expect(run.status == .exited(0), "the default quarantine ends: \(run.lines)")
-        _ = try await Programs.run([Programs.redlock, "init", "--node", server.url])
+        _ = try await CLI.run(["init", "--node", server.url])
         #expect(try await Redlock.firstAnswer(of: server.url).hasPrefix("quarantined"))
     }
 
@@ -55,7 +55,7 @@ struct StoreIdentityTests {
         try await server.start()
         // The backup lacks this record, so the holder notices the restore even if it renews before the command.
         try await server.declaredEmpty()
-        let (redlock, events) = try Redlock.guarded([server.url])
+        let (redlock, events) = try Redlock.withQuarantine([server.url])
         let lease = try await redlock.acquire("held", ttl: .seconds(600))
         server.kill()
         try server.restore()
@@ -72,7 +72,7 @@ struct StoreIdentityTests {
     @Test("An administrator can make every client quarantine a server", arguments: OtherStore.all)
     func byHand(on store: OtherStore) async throws {
         let server = try await store.start().declaredEmpty()
-        let (redlock, events) = try Redlock.guarded([server.url])
+        let (redlock, events) = try Redlock.withQuarantine([server.url])
         #expect(await redlock.answer() == "granted")
         try server.declareRestored()
         #expect(try await Redlock.firstAnswer(of: server.url).contains(restored))
@@ -86,7 +86,7 @@ struct StoreIdentityTests {
         let server = try await store.start()
         try server.declareRestored()
         func look(_ words: String...) async throws -> String {
-            try await Programs.run([Programs.redlock] + words + ["--timeout", "20s", "--node", server.url]).lines
+            try await CLI.run(words + ["--timeout", "20s", "--node", server.url]).lines
                 .joined()
         }
         #expect(try await look("status", "resource").contains("is free"))
@@ -123,7 +123,7 @@ struct SQLIdentityTests {
         let server = try await MySQLServer.start(.mariaDB).declaredEmpty()
         try server.administrate("ALTER TABLE redlock ADD SYSTEM VERSIONING")
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
-        let holder = try Redlock.patient([server.url])
+        let holder = try Redlock.forTest([server.url])
         let lease = try await holder.acquire("resource", ttl: .seconds(60))
         #expect(try await Redlock.firstAnswer(of: server.url).contains("held"))
         await lease.release()
@@ -169,7 +169,7 @@ struct PostgreSQLIdentityTests {
     @Test("A standby that never had a connection to its primary is quarantined after its promotion")
     func archive() async throws {
         let primary = try await PostgreSQLServer.start()
-        #expect(try await Programs.run([Programs.redlock, "init", "--node", primary.url]).status == .exited(0))
+        #expect(try await CLI.run(["init", "--node", primary.url]).status == .exited(0))
         let standby = try await onOwnThread { try primary.startedStandby(isStreaming: false) }
         try standby.promote()
         #expect(try await Redlock.firstAnswer(of: standby.url).contains(replaced))
@@ -204,7 +204,7 @@ struct PostgreSQLIdentityTests {
     @Test("A table that is restored from a dump is quarantined, also by a client that is connected")
     func dump() async throws {
         let server = try await PostgreSQLServer.start().declaredEmpty()
-        let (redlock, _) = try Redlock.guarded([server.url])
+        let (redlock, _) = try Redlock.withQuarantine([server.url])
         #expect(await redlock.answer() == "granted")
         try server.administrate(
             """
@@ -222,7 +222,7 @@ struct PostgreSQLIdentityTests {
             "-c", "wal_writer_delay=10s", "-c", "bgwriter_delay=10s",
         ])
         try server.administrate("ALTER ROLE client SET synchronous_commit = off")
-        let redlock = try Redlock.patient([server.url])
+        let redlock = try Redlock.forTest([server.url])
         let lease = try await redlock.acquire("resource", ttl: Self.ttl)
         try await server.restart()
         #expect(server.value(of: "resource") != nil)
@@ -234,8 +234,8 @@ struct PostgreSQLIdentityTests {
     func statistics() async throws {
         let server = try await PostgreSQLServer.start()
         func identity() async throws -> String? {
-            let doctor = try await Programs.run([
-                Programs.redlock, "doctor", "--json", "--timeout", "20s", "--node", server.url,
+            let doctor = try await CLI.run([
+                "doctor", "--json", "--timeout", "20s", "--node", server.url,
             ])
             return doctor.lines.joined().split(separator: ",").first { $0.contains("run_id") }.map { String($0) }
         }
@@ -289,7 +289,7 @@ struct EtcdIdentityTests {
         let server = try await EtcdServer.start().declaredEmpty()
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
         server.refuse(.outOfMemory)
-        let doctor = try await Programs.run([Programs.redlock, "doctor", "--timeout", "20s", "--node", server.url])
+        let doctor = try await CLI.run(["doctor", "--timeout", "20s", "--node", server.url])
         #expect(doctor.status == .exited(69) && doctor.lines.joined().contains("NOSPACE"), "\(doctor.lines)")
     }
 }

@@ -24,7 +24,7 @@ struct StoreSecurityTests {
 
     private func expect(_ url: String, accepts good: [String] = [], refuses bad: [String] = []) async throws {
         for options in good + bad {
-            let redlock = try? Redlock.patient(["\(url)?\(options)"])
+            let redlock = try? Redlock.forTest(["\(url)?\(options)"])
             let answer = await redlock?.answer()
             await redlock?.shutdown()
             #expect((answer == "granted") == good.contains(options), "\(url)?\(options): \(answer ?? "invalid URL")")
@@ -76,7 +76,7 @@ struct StoreSecurityTests {
         let server = try #require(started as? any SQLTestServer)
         try server.administrate(store(postgreSQL: "SELECT 1", mariaDB: "ALTER USER client REQUIRE SSL"))
         for (mode, isEncrypted) in [("DISABLED", false), ("PREFERRED", true)] {
-            let redlock = try Redlock.patient(["\(server.url)?ssl-mode=\(mode)"])
+            let redlock = try Redlock.forTest(["\(server.url)?ssl-mode=\(mode)"])
             let isGranted = await redlock.answer() == "granted"
             // PostgreSQL shows whether a session is encrypted. On the others, this user has no other sessions.
             let sessions = try server.administrate(

@@ -64,7 +64,7 @@ struct OtherStoreTests {
     )
     func restart(on store: OtherStore) async throws {
         let server = try await store.start()
-        let redlock = try Redlock.patient([server.url])
+        let redlock = try Redlock.forTest([server.url])
         let work = Task {
             await withTaskGroup(of: Void.self) { group in
                 for number in 0..<50 {
@@ -166,7 +166,7 @@ struct SQLNodeTests {
                     WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 700)
                     SELECT CONCAT('old ', n), 'x', UTC_TIMESTAMP(6) - INTERVAL 1 MINUTE, n = 7 FROM numbers
                     """))
-        let redlock = try Redlock.patient([server.url])
+        let redlock = try Redlock.forTest([server.url])
         try await eventually("the rows are gone") {
             let lease = try? await redlock.acquire("resource", ttl: Self.ttl)
             await lease?.release()
@@ -190,11 +190,11 @@ struct SQLNodeTests {
             store(
                 postgreSQL: "BEGIN; \(change); PREPARE TRANSACTION 'open'",
                 mariaDB: "XA START 'open'; \(change); XA END 'open'; XA PREPARE 'open'"))
-        let forgotten = try await Programs.run([
-            Programs.redlock, "admin", "forget-counters", "--older-than", "30d", "--node", server.url,
+        let forgotten = try await CLI.run([
+            "admin", "forget-counters", "--older-than", "30d", "--node", server.url,
         ])
         #expect(forgotten.lines.joined().contains(" 600 counters, 599 deleted"), "\(forgotten.lines)")
-        let redlock = try Redlock.patient([server.url])
+        let redlock = try Redlock.forTest([server.url])
         try await eventually("the other rows are gone") {
             _ = await redlock.answer()
             return await onOwnThread {
@@ -226,7 +226,7 @@ struct SQLNodeTests {
                     GLOBAL sql_mode = 'ANSI_QUOTES,NO_BACKSLASH_ESCAPES';
                     SET GLOBAL TRANSACTION ISOLATION LEVEL SERIALIZABLE
                     """))
-        let redlock = try Redlock.patient([server.url])
+        let redlock = try Redlock.forTest([server.url])
         let lease = try await redlock.acquire("resource", ttl: .seconds(60))
         #expect(server.lifetime(of: "resource") <= .seconds(60))
         #expect(server.lifetime(of: "resource") > .zero)
@@ -316,7 +316,7 @@ struct SQLNodeTests {
             CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM pg_sleep(3000); RETURN NULL; END$$;
             CREATE TRIGGER slow BEFORE DELETE ON redlock EXECUTE FUNCTION slow()
             """)
-        let redlock = try Redlock.patient([server.url])
+        let redlock = try Redlock.forTest([server.url])
         let lease = try await redlock.acquire("resource", ttl: Self.ttl)
         try await lease.extend()
         await lease.release()
@@ -347,7 +347,7 @@ struct SQLNodeTests {
     @Test("The release of a ticket is not lost while an extension is being committed, although the key looks expired")
     func extendedAtItsEnd() async throws {
         let server = try await PostgreSQLServer.start(settings: ["-c", "max_prepared_transactions=1"])
-        let redlock = try Redlock.patient([server.url])
+        let redlock = try Redlock.forTest([server.url])
         let ticket = try await redlock.acquire("resource", ttl: Self.ttl).detach()
         try server.administrate("UPDATE redlock SET expires = 'epoch' WHERE resource = 'resource'")
         try server.administrate(
@@ -433,7 +433,7 @@ struct SQLFailureTests {
                     "ALTER TABLE redlock ENGINE = InnoDB"
                 )
             ])
-        let connected = try Redlock.patient([server.url])
+        let connected = try Redlock.forTest([server.url])
         #expect(await connected.answer() == "granted")
         for (change, fix) in [(drop, add)] + others {
             try server.administrate(change)
@@ -451,7 +451,7 @@ struct SQLFailureTests {
     func words(_ scene: Case) async throws {
         let server = try await scene.store.start()
         try server.administrate(scene.change)
-        let redlock = try Redlock.patient([server.url(user: scene.user, database: scene.database)])
+        let redlock = try Redlock.forTest([server.url(user: scene.user, database: scene.database)])
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.acquire("resource", ttl: .seconds(60))
         }

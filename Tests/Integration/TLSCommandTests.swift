@@ -50,7 +50,7 @@ struct TLSCommandTests {
             case .anyCertificate: ([], given(nodes.map { "\($0)?accept-any-certificate=unsafe&\(pair)" }))
             }
         let outcome = try await Programs.run(
-            ["env"] + environment + [Programs.redlock, "run"] + arguments + ["resource", "--", "echo", "locked"])
+            ["env"] + environment + CLI.words(["run"]) + arguments + ["resource", "--", "echo", "locked"])
         #expect(outcome.lines == ["locked"])
         #expect(outcome.status == .exited(0))
     }
@@ -82,7 +82,7 @@ struct TLSCommandTests {
         #expect(tls.chain.map(\.subject) == ["server", "Redlock test authority"])
         #expect((9 * 86_400...10 * 86_400).contains(tls.chain[0].seconds_left))
         #expect(tls.plain_port == scene.cluster.nodes[0].port)
-        let text = try await Programs.run([Programs.redlock, "doctor", "--node", url])
+        let text = try await CLI.run(["doctor", "--node", url])
         #expect(text.lines.contains { $0.contains("TLSv1.3") && $0.contains("server < Redlock test authority") })
     }
 

@@ -12,7 +12,7 @@ struct TicketTests {
     func handOn(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let first = try nodes.observed { $0.fencing = true }.redlock
-        let second = try nodes.patient()
+        let second = try nodes.client()
         let lease = try await first.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(10))
         try await nodes.waitUntilAllHave("r")
         let ticket = try await lease.detach()
@@ -52,39 +52,33 @@ struct TicketTests {
         ] { #expect(LeaseTicket(bad) == nil, "\(bad)") }
     }
 
-    private func run(_ cluster: LocalCluster, _ words: [String]) async throws -> Programs.Outcome {
-        try await Programs.run(
-            [Programs.redlock, words[0], "--quarantine", "off", "--node-timeout", "30s"]
-                + cluster.urls.flatMap { ["--node", $0] } + words.dropFirst())
-    }
-
     @Test("a script acquires, extends and releases a lock in steps that are different processes")
     func script() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let (lines, status) = try await run(cluster, ["acquire", "--ttl", "60s", "--holder", "deploy 7", "r"])
+        let (lines, status) = try await CLI.run(
+            ["acquire", "--ttl", "60s", "--holder", "deploy 7", "r"], on: cluster.urls)
         #expect(status == .exited(0), "\(lines)")
         try #require(lines.count == 1)
         let ticket = lines[0]
         // Each step ends when a quorum has answered.
         #expect(cluster.values(of: "r").count { $0?.hasSuffix(" deploy 7") == true } >= 2)
-        let other = try await run(cluster, ["acquire", "--nonblock", "-E", "9", "r"])
+        let other = try await CLI.run(["acquire", "--nonblock", "-E", "9", "r"], on: cluster.urls)
         #expect(other.status == .exited(9))
 
         for node in cluster.nodes { node.command("PEXPIRE", "r", "50000") }
-        #expect(try await run(cluster, ["extend", ticket]).status == .exited(0))
+        #expect(try await CLI.run(["extend", ticket], on: cluster.urls).status == .exited(0))
         #expect(TestNodes(cluster).count { $0.lifetime(of: "r") > .seconds(50) } >= 2)
         let release = try Conversation(
-            [Programs.redlock, "release", "--quarantine", "off", "--node-timeout", "30s"]
-                + cluster.urls.flatMap { ["--node", $0] } + ["-"])
+            CLI.words(["release"], on: cluster.urls) + ["-"])
         release.write(ticket)
         #expect(await release.finish().status == .exited(0))
         #expect(cluster.values(of: "r").count { $0 == nil } >= 2)
 
         for step in ["extend", "release"] {
-            let late = try await run(cluster, [step, ticket])
+            let late = try await CLI.run([step, ticket], on: cluster.urls)
             #expect(late.status == .exited(76))
             #expect(late.lines.first?.contains("ticket's lease") == true)
-            let bad = try await run(cluster, [step, "nonsense"])
+            let bad = try await CLI.run([step, "nonsense"], on: cluster.urls)
             #expect(bad.status == .exited(64))
             #expect(bad.lines.first?.hasSuffix("invalid ticket; give the line that `redlock acquire` printed") == true)
         }

@@ -9,7 +9,7 @@ struct TopologyPasswordTests {
     private func hold(at url: String, on servers: LocalCluster) async throws -> (Redlock, Lease) {
         servers.onAll("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all")
         servers.onAll("ACL", "SETUSER", "default", "-eval", "-evalsha", "-get", "-set", "-time")
-        let (redlock, _) = try Redlock.guarded([url.replacing("://", with: "://app:secret@")])
+        let (redlock, _) = try Redlock.withQuarantine([url.replacing("://", with: "://app:secret@")])
         return (redlock, try await redlock.acquire("r", ttl: .seconds(3_600), autoRenew: false))
     }
 

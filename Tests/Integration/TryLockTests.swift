@@ -7,8 +7,8 @@ struct TryLockTests {
     @Test("tryLock returns a lease, or nil while another client holds the lock", arguments: Store.all)
     func tryLock(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let holder = try nodes.patient()
-        let redlock = try nodes.patient()
+        let holder = try nodes.client()
+        let redlock = try nodes.client()
         let held = try await holder.acquire("resource", ttl: .seconds(60), waitingUpTo: .seconds(60))
         // Connects first, because an attempt that does not wait needs a connection.
         try await redlock.acquire("other", ttl: .seconds(60), waitingUpTo: .seconds(60)).release()
@@ -24,7 +24,7 @@ struct TryLockTests {
     @Test("withLockIfAvailable returns the body's result, or nil without running the body", arguments: Store.all)
     func withLockIfAvailable(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         let held = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .seconds(60))
         let refused = try await redlock.withLockIfAvailable("resource", ttl: .seconds(60)) { _ in
             Issue.record("the body ran beside a holder")
@@ -40,7 +40,7 @@ struct TryLockTests {
     @Test("withLock returns the body's result", arguments: Store.all)
     func value(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         let value = try await redlock.withLock("resource", ttl: .seconds(60), waitingUpTo: .seconds(60)) { lease in
             "\(lease.resource)"
         }
@@ -63,7 +63,7 @@ struct TryLockTests {
         arguments: Store.all)
     func cancellation(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         let (started, body) = AsyncStream.makeStream(of: Void.self)
         let held = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .seconds(60))
         let waiting = Task {

@@ -77,7 +77,7 @@ struct TurnedAwayTests {
     func replica() async throws {
         let cluster = try await startCluster(nodes: 2)
         cluster.nodes[1].command("REPLICAOF", "127.0.0.1", "\(cluster.nodes[0].port)")
-        let (redlock, events) = try Redlock.guarded([cluster.urls[1]])
+        let (redlock, events) = try Redlock.withQuarantine([cluster.urls[1]])
         await events.wait { $0.kind == .nodeDisconnected }
         let error = await #expect(throws: RedlockError.self) {
             _ = try await redlock.acquire("resource", ttl: .seconds(60))

@@ -29,7 +29,7 @@ struct WaitQueueTests {
     func dead() async throws {
         let cluster = try await startCluster(nodes: 3)
         for number in 1...3 { plant(cluster, number: number, endingIn: 2, length: 3) }
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         try await redlock.withLock("r", .shared, waitingUpTo: .seconds(50)) { _ in }
         await redlock.shutdown()
     }
@@ -41,7 +41,7 @@ struct WaitQueueTests {
         let cluster = try await startCluster(nodes: 1)
         plantReaders(1, cluster)
         plant(cluster, endingIn: 3_000, length: length)
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         #expect(try await (redlock.tryLock("r", .shared, ttl: .seconds(10)) == nil) == counts)
         await redlock.shutdown()
     }
@@ -83,7 +83,7 @@ struct WaitQueueTests {
         let entry = "string.format('%016x \((time(nil) + 3_000) * 1_000) 3600000 200 r',i)"
         let count = Limits.passedWaiters + beyondLimit
         cluster.onAll("EVAL", "for i=1,\(count) do redis.call('zadd','r{r}:redlock-queue',0,\(entry)) end", "0")
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         #expect(try await (redlock.tryLock("r", .shared, ttl: .seconds(10)) != nil) == isGranted)
         await redlock.shutdown()
     }
@@ -100,7 +100,7 @@ struct WaitQueueTests {
                     info.split(whereSeparator: \.isNewline).first { $0.hasPrefix("aof_current_size:") })
                 return try #require(Int(line.drop { !$0.isNumber }))
             }
-            let (redlock, before) = (try Redlock.patient(cluster.urls), try size())
+            let (redlock, before) = (try Redlock.forTest(cluster.urls), try size())
             try await redlock.withLock("r", .shared) { _ = try await $0.extend() }
             sizes.append(try size() - before)
             let status = try await redlock.status(of: "r")
@@ -117,7 +117,7 @@ struct WaitQueueTests {
     func tooManyReaders() async throws {
         let cluster = try await startCluster(nodes: 1)
         plantReaders(Limits.readers - 1, cluster)
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         let last = try await redlock.acquire("r", .shared, ttl: .seconds(60))
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.acquire("r", .shared, ttl: .seconds(10))
@@ -150,7 +150,7 @@ struct WaitQueueTests {
         arguments: [LockKind.shared, .permit(of: 3)])
     func fullMemory(kind: LockKind<Lease>) async throws {
         let cluster = try await startCluster(nodes: 1)
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         let leases = [
             try await redlock.acquire("r", kind, ttl: .seconds(60)),
             try await redlock.acquire("r", kind, ttl: .seconds(60)),
@@ -168,7 +168,7 @@ struct WaitQueueTests {
     func busyNode() async throws {
         let cluster = try await startCluster(nodes: 1)
         let node = cluster.nodes[0]
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         let lease = try await redlock.acquire("r", .candidate, ttl: .seconds(60))
         try await eventually("it listens") { node.command("PUBLISH", "redlock:r", "1") == .integer(1) }
         // Only newer servers refuse it.
@@ -186,7 +186,7 @@ struct WaitQueueTests {
     @Test("A release by ticket, and a break, keep the lock for the head of the queue", arguments: [false, true])
     func byOthers(isBroken: Bool) async throws {
         let cluster = try await startCluster(nodes: 1)
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         let lease = try await redlock.acquire("r", ttl: .seconds(60))
         let ticket = try await lease.detach()
         cluster.onAll(
@@ -205,7 +205,7 @@ struct WaitQueueTests {
     @Test("A reader does not delete a lock that is named like the key of its holders")
     func collision() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         try await redlock.withLock("r{r}:redlock-holders") { lease in
             await #expect(throws: RedlockError.self) { try await redlock.acquire("r", .shared, ttl: .seconds(10)) }
             _ = try await lease.extend()
@@ -216,7 +216,7 @@ struct WaitQueueTests {
     @Test("A free lock that is kept for a waiter is not called held")
     func reserved() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         try await redlock.withLock("r") { _ in plant(cluster, endingIn: 3_000, length: 3_600) }
         let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(10)) }
         #expect(error?.message.contains("is reserved") == true)
@@ -227,7 +227,7 @@ struct WaitQueueTests {
     func splitVotes() async throws {
         let cluster = try await startCluster(nodes: 3)
         // Each client writes to another node first.
-        let clients = try (0..<3).map { try Redlock.patient(Array(cluster.urls[$0...] + cluster.urls[..<$0])) }
+        let clients = try (0..<3).map { try Redlock.forTest(Array(cluster.urls[$0...] + cluster.urls[..<$0])) }
         for round in 1...100 {
             let tries = clients.map { client in Task { try await client.tryLock("r\(round)", ttl: .seconds(60)) } }
             var leases: [Lease] = []
@@ -241,7 +241,7 @@ struct WaitQueueTests {
     @Test("The resources r and {r} share nothing beside their keys")
     func braces() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let redlock = try Redlock.patient(cluster.urls)
+        let redlock = try Redlock.forTest(cluster.urls)
         try await redlock.withLock("r", .shared) { lease in
             try await redlock.withLock("{r}", .shared) { _ in }
             try await lease.extend()

@@ -93,7 +93,7 @@ struct WaitingTests {
         arguments: Store.all)
     func ownQueue(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let holder = try nodes.patient()
+        let holder = try nodes.client()
         let (redlock, events) = try nodes.observed()
         let held = try await holder.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(60))
         let first = Task { try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: Self.wait) }
@@ -113,7 +113,7 @@ struct WaitingTests {
     @Test("A waiter that lost its subscription connections subscribes again, and makes one more attempt")
     func connectionsKilled() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let holder = try Redlock.patient(cluster.urls)
+        let holder = try Redlock.forTest(cluster.urls)
         let (redlock, events) = try waiter(TestNodes(cluster))
         let held = try await holder.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(60))
         let task = Task { try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: Self.wait) }
@@ -196,7 +196,7 @@ struct WaitingTests {
     @Test("A thousand waiters contend as one, and leave nothing when cancelled")
     func many() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let holder = try Redlock.patient(cluster.urls)
+        let holder = try Redlock.forTest(cluster.urls)
         let (redlock, events) = try waiter(TestNodes(cluster))
         let held = try await holder.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(60))
         let before = cluster.nodes.map { calls("set", $0) }
@@ -225,7 +225,7 @@ struct WaitingTests {
         arguments: Store.all)
     func order(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         let held = try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(60))
         let served = Locked<[Int]>([])
         let tasks = (0..<50).map { number in
@@ -251,7 +251,7 @@ struct WaitingTests {
         arguments: Store.all)
     func deadlines(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let redlock = try nodes.patient()
+        let redlock = try nodes.client()
         let held = try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(60))
         for wait in [Duration.zero, .milliseconds(50)] {
             let error = await #expect(throws: RedlockError.self) {

@@ -6,10 +6,9 @@ extension LocalCluster {
     /// Starts a line of bash with these nodes in REDLOCK_NODES. `$R` is the command. `$RUN` and `$ACQUIRE` have the options that the
     /// servers of a test need, and so has `$LOOK` for subcommands that acquire no lock.
     func start(_ script: String) throws -> Conversation {
-        let options = "--quarantine off --node-timeout 10s"
-        return try Conversation([
+        try Conversation([
             "env", "--default-signal", "REDLOCK_NODES=\(urls.joined(separator: ","))", "R=\(Programs.redlock)",
-            "RUN=\(Programs.redlock) run \(options)", "ACQUIRE=\(Programs.redlock) acquire \(options)",
+            "RUN=\(CLI.line(["run"]))", "ACQUIRE=\(CLI.line(["acquire"]))",
             "LOOK=--timeout 10s",
             "bash", "-c", script,
         ])

@@ -26,18 +26,6 @@ enum Programs {
     static let demo = "\(buildFolder)/redlock-demo"
     static let worker = "\(buildFolder)/RedlockLockWorker"
 
-    /// Adds the options that the servers of a test need: they have just started, and a busy machine may delay them. A
-    /// test's own `--node-timeout` comes later, and wins.
-    static func trustingServers(_ words: [String]) -> [String] {
-        zip([""] + words, words).flatMap { previous, word in
-            switch (previous, word) {
-            case (redlock, "run"): [word, "--quarantine", "off", "--node-timeout", "10s"]
-            case (redlock, "doctor"): [word, "--quarantine", "off"]
-            default: [word]
-            }
-        }
-    }
-
     /// The output of a program, and how it ended.
     typealias Outcome = (lines: [String], status: ChildProcess.Status)
 
@@ -56,7 +44,6 @@ final class Conversation: Sendable {
     private let hasEnded = Locked(false)
 
     init(_ arguments: [String]) throws {
-        let arguments = Programs.trustingServers(arguments)
         // Sockets, because they are closed on exec from the start: no other child keeps an end open.
         let (childInput, input) = try socketPair()
         let (childOutput, output) = try socketPair()

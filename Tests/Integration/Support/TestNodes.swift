@@ -91,7 +91,7 @@ extension StoreServer {
     /// Runs `redlock init`, so that the server grants at once with the quarantine on.
     @discardableResult
     func declaredEmpty(urlOptions: String = "") async throws -> Self {
-        let outcome = try await Programs.run([Programs.redlock, "init", "--node", url + urlOptions])
+        let outcome = try await CLI.run(["init", "--node", url + urlOptions])
         try #require(outcome.status == .exited(0), "\(outcome.lines)")
         return self
     }
@@ -165,7 +165,7 @@ struct TestNodes: Sendable, RandomAccessCollection {
     }
 
     /// A coordinator with a node timeout so long that a busy machine does not make a healthy node look faulty.
-    func patient() throws -> Redlock { try redlock(.patient) }
+    func client() throws -> Redlock { try redlock(.forTest) }
 
     /// A coordinator for tests, with a recorder of its events.
     func observed(

@@ -95,7 +95,7 @@ extension Redlock.Configuration.Quarantine {
 extension Redlock.Configuration {
     /// Settings for servers that just started, with timeouts so long that a busy machine does not make a healthy
     /// node look faulty.
-    static var patient: Self {
+    static var forTest: Self {
         var configuration = Self()
         configuration.nodeTimeout = .seconds(10)
         configuration.connectTimeout = .seconds(10)
@@ -107,7 +107,7 @@ extension Redlock.Configuration {
     /// Settings for tests, with a recorder of the events.
     static func observed(_ adjust: (inout Self) -> Void) -> (configuration: Self, events: EventRecorder) {
         let events = EventRecorder()
-        var configuration = patient
+        var configuration = forTest
         configuration.observe { events.record($0) }
         adjust(&configuration)
         return (configuration, events)
@@ -116,18 +116,18 @@ extension Redlock.Configuration {
 
 extension Redlock {
     /// The default settings, for servers that just started.
-    static func trusting(_ nodes: [String]) throws -> Redlock {
+    static func withoutQuarantine(_ nodes: [String]) throws -> Redlock {
         var configuration = Configuration()
         configuration.quarantine = .off
         return try Redlock(nodes: nodes, configuration: configuration)
     }
 
-    static func patient(_ nodes: [String]) throws -> Redlock {
-        try Redlock(nodes: nodes, configuration: .patient)
+    static func forTest(_ nodes: [String]) throws -> Redlock {
+        try Redlock(nodes: nodes, configuration: .forTest)
     }
 
     /// A coordinator for tests with the quarantine on, and a recorder of its events.
-    static func guarded(_ nodes: [String], quarantine: Duration = .seconds(86_400)) throws -> (
+    static func withQuarantine(_ nodes: [String], quarantine: Duration = .seconds(86_400)) throws -> (
         redlock: Redlock, events: EventRecorder
     ) {
         try observed(nodes) {
@@ -148,7 +148,7 @@ extension Redlock {
 extension Redlock {
     /// What a new client is told: "granted", or the vote of the only node.
     static func firstAnswer(of url: String, quarantine: Duration = .seconds(86_400)) async throws -> String {
-        let (redlock, _) = try guarded([url], quarantine: quarantine)
+        let (redlock, _) = try withQuarantine([url], quarantine: quarantine)
         let answer = await redlock.answer()
         await redlock.shutdown()
         return answer
