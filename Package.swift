@@ -142,17 +142,21 @@ let tests: [Target] = [
         ],
         path: "Tests/Stores"),
     .testTarget(
-        name: "RedlockCommandTests", dependencies: ["RedlockAdmin", "RedlockBenchmarks", "RedlockTestSupport"],
-        path: "Tests/Command"),
+        name: "RedlockCommandTests", dependencies: ["RedlockIntegrationSupport"],
+        path: "Tests/Command", exclude: ["messages.txt"]),
     .testTarget(
         name: "RedlockSimulationTests", dependencies: ["RedlockSimulator", "RedlockTestSupport"],
         path: "Tests/Simulation"),
     .testTarget(
-        name: "RedlockIntegrationTests",
+        name: "RedlockIntegrationTests", dependencies: ["RedlockIntegrationSupport"], path: "Tests/Integration",
+        exclude: ["Support"]),
+    // Servers and programs, for the integration tests and those of the command.
+    .testTarget(
+        name: "RedlockIntegrationSupport",
         dependencies: [
             "RedlockBenchmarks", "RedlockCLI", "RedlockDemo", "RedlockLockWorker", "RedlockMain", "RedlockSimulator",
             "RedlockTestSupport", "RedlockTesting",
-        ], path: "Tests/Integration", exclude: ["messages.txt"]),
+        ], path: "Tests/Integration/Support"),
 ]
 
 let package = Package(

@@ -104,4 +104,18 @@ import Testing
         queue.set(100, to: .distantFuture)
         #expect(queue.first?.index == 3)
     }
+
+    @Test("Deadlines that were moved anywhere in a deep heap come out in order")
+    func movedDeadlines() {
+        var (queue, random) = (DeadlineQueue(), SplitMix64(seed: 1))
+        for _ in 0..<10 {
+            for step in 0..<300 { queue.set(step % 100, to: Instant(nanoseconds: Int64(random.next() % 1_000))) }
+            var order: [Instant] = []
+            while let (deadline, index) = queue.first {
+                order.append(deadline)
+                queue.set(index, to: .distantFuture)
+            }
+            #expect(order == order.sorted())
+        }
+    }
 }

@@ -259,4 +259,87 @@ import Testing
             #expect(!script.reports.contains { if case .disconnected = $0 { true } else { false } })
         }
     }
+
+    @Test(
+        "A shutdown waits for a late release only if the link holds it back, and then on one more connection",
+        arguments: [false, true], [false, true])
+    func lateRelease(isPipelined: Bool, answers: Bool) {
+        play(nodes: 1) {
+            $0.unpipelined = isPipelined ? NodeSet() : NodeSet(0)
+        } script: { script in
+            script.acquire()
+            script.advance(by: .milliseconds(100))
+            script.shutdown()
+            script.advance(by: .milliseconds(100))
+            #expect(script.isClosed == isPipelined)
+            guard !isPipelined else { return }
+            while script.dials(0) == 1 { script.advance(to: script.nextDeadline) }
+            script.connected(0)
+            #expect(script.unanswered(0).map(\.isRelease) == [true] && !script.isClosed)
+            if answers { script.serve(0) } else { script.advance(by: Parameters(nodes: 1).silenceTimeout) }
+            #expect(script.isClosed)
+        }
+    }
+
+    @Test("A shutdown ends although two nodes identify and hang, again and again, and never at the same time")
+    func hangsInTurn() {
+        play(nodes: 2) {
+            $0.unpipelined = NodeSet(first: 2)
+        } script: { script in
+            script.acquire()
+            script.advance(by: .milliseconds(500))
+            script.disconnect(0)
+            script.shutdown()
+            let end = script.now + .seconds(5)
+            while !script.isClosed, script.now < end {
+                script.advance(to: script.nextDeadline)
+                for node in 0..<2 where script.connection(node) != nil && !script.isUp(node) { script.connected(node) }
+            }
+            #expect(script.isClosed)
+        }
+    }
+
+    @Test("A shutdown does not wait for a late minority")
+    func lateMinority() {
+        play(nodes: 3) {
+            $0.unpipelined = NodeSet(0)
+        } script: { script in
+            let lock = script.acquire()
+            for node in 1...2 { script.serve(node) }
+            script.release(lock)
+            for node in 1...2 { script.serve(node) }
+            script.shutdown()
+            script.advance(by: .milliseconds(100))
+            #expect(script.isClosed)
+        }
+    }
+
+    @Test(
+        "A shutdown does not wait for a node that it never reached, or that refuses the next dial",
+        arguments: [false, true])
+    func unreachable(wasConnected: Bool) {
+        play(nodes: 1, connected: wasConnected) {
+            $0.unpipelined = NodeSet(0)
+        } script: { script in
+            script.acquire()
+            script.disconnect(0)
+            script.shutdown()
+            #expect(script.isClosed != wasConnected)
+            guard wasConnected else { return }
+            script.advance(by: Limits.firstReconnectDelay)
+            script.disconnect(0)
+            #expect(script.isClosed)
+        }
+    }
+
+    @Test("A release that is unanswered at the end is sent again with its script")
+    func releaseInFull() {
+        play(nodes: 1) { script in
+            script.acquire()
+            script.advance(by: .milliseconds(100))
+            script.shutdown()
+            script.advance(by: .milliseconds(100))
+            #expect(script.sent(0).filter(\.isRelease).map(\.scriptMode) == [.digest, .source])
+        }
+    }
 }

@@ -1,6 +1,6 @@
 internal import RedlockCore
 
-// The texts of refusals, risks and losses. Tests/Integration/messages.txt shows the common ones as users see them.
+// The texts of refusals, risks and losses. Tests/Command/messages.txt shows the common ones as users see them.
 
 extension Refusal {
     /// For the error. Of several resources, it names the one that is held.

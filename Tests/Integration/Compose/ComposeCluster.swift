@@ -5,6 +5,8 @@ import RedlockServers
 import RedlockTestSupport
 import Testing
 
+@testable import RedlockIntegrationSupport
+
 /// The five containers of docker-compose.yml, which `.ci/compose` has started.
 struct ComposeCluster {
     static let nodes = 5

@@ -3,6 +3,8 @@ import RedlockPlatform
 import RedlockTestSupport
 import Testing
 
+@testable import RedlockIntegrationSupport
+
 /// The lock on five containers that are killed, paused, restarted and disconnected.
 @Suite("The compose cluster", .serialized, .enabled(if: ComposeCluster.isThere))
 struct ComposeTests {

@@ -3,6 +3,8 @@ import RedlockServers
 import RedlockTestSupport
 import Testing
 
+@testable import RedlockIntegrationSupport
+
 @Suite("The compose profiles", .serialized, .enabled(if: ComposeCluster.isThere))
 struct ProfileComposeTests {
     @Test(

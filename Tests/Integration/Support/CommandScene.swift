@@ -23,6 +23,9 @@ extension LocalCluster {
         try await start(script).expect(exit: code, parts, sourceLocation: sourceLocation)
     }
 
+    /// Replaces the key of a lock by that of another client.
+    func takeAway(_ key: String) { onAll("SET", key, "taken", "PX", "300000") }
+
     /// Runs a command on each node, and waits until it is done: a script that plants many keys takes seconds on a busy machine.
     func onAll(_ words: String..., sourceLocation: SourceLocation = #_sourceLocation) {
         for node in nodes {

@@ -79,3 +79,7 @@ final class Terminal: Sendable {
         }
     }
 }
+
+func quoted(_ word: String) -> String {
+    "'" + word.split(separator: "'", omittingEmptySubsequences: false).joined(separator: "'\\''") + "'"
+}

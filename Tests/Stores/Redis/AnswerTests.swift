@@ -3,7 +3,7 @@ import Testing
 
 @testable import RedlockRedis
 
-/// What the replies of Redis mean. Tests/NodeContract has the replies that a real server gives.
+/// What the replies of Redis mean. Tests/Stores/Contract has the replies that a real server gives.
 @Suite struct AnswerTests {
     private func report(_ replies: [Reply]) throws -> KeyReport {
         switch Answer(replies + [.null], to: .key) {

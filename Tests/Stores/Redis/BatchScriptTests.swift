@@ -3,7 +3,7 @@ import Testing
 
 @testable import RedlockRedis
 
-/// Which commands share a script. Tests/NodeContract has what the scripts do.
+/// Which commands share a script. Tests/Stores/Contract has what the scripts do.
 @Suite struct BatchScriptTests {
     private func commands(_ verb: Verb, _ count: Int) -> [Command] {
         (0..<count).map {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RedlockRedis
 
-/// What the scripts do about states that the node model does not have. Tests/NodeContract has the rest.
+/// What the scripts do about states that the node model does not have. Tests/Stores/Contract has the rest.
 @Suite struct ScriptTests {
     private func acquirePermit(_ cluster: LocalCluster, _ permit: UInt16, owner: UInt64) -> Answer {
         cluster.answer(

@@ -1,0 +1,144 @@
+import Redlock
+import RedlockAdmin
+import RedlockPlatform
+import RedlockTesting
+import Testing
+
+/// What the events say.
+@Suite("Observers")
+struct ObserverTests {
+    /// Events that a test reads after they have come.
+    private final class Journal: Sendable {
+        private let entries = Locked<[Redlock.Event]>([])
+
+        func note(_ event: Redlock.Event) { entries.withLock { $0.append(event) } }
+        func events(_ kind: Redlock.Event.Kind) -> [Redlock.Event] {
+            entries.withLock { $0.filter { $0.kind == kind } }
+        }
+    }
+
+    @Test("waits and holds are as long as the clock outside says, and one lease has one name")
+    func durations() async throws {
+        let clock = ManualClock()
+        let nodes = InMemoryNodes(3, clock: clock)
+        let journal = Journal()
+        var configuration = Redlock.Configuration()
+        configuration.observe(journal.note)
+        let redlock = try Redlock(nodes: nodes, configuration: configuration)
+        let first = try await redlock.acquire("r", ttl: .seconds(60), autoRenew: false)
+        async let second = redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(600), autoRenew: false)
+        while journal.events(.queued).isEmpty { await Task.yield() }
+        await clock.advance(by: .milliseconds(1_234))
+        #expect(try await redlock.status(of: "r").owner?.id.hasPrefix(first.id) == true)
+        await first.release()
+        let lease = try await second
+        #expect(journal.events(.queued).map(\.position) == [1])
+        #expect(journal.events(.acquired).map(\.waited) == [.zero, .milliseconds(1_234)])
+        #expect(journal.events(.acquired).map(\.lease) == [first.id, lease.id])
+        #expect(journal.events(.released).map(\.held) == [.milliseconds(1_234)])
+        #expect(journal.events(.released).map(\.lease) == [first.id])
+        #expect(journal.events(.released).map(\.request) == [1])
+        #expect(journal.events(.acquired).map(\.request) == [1, 2])
+
+        // A tenth of the TTL before the end of validity, which the drift shortens by 602 ms.
+        await clock.advance(by: .seconds(60))
+        #expect(journal.events(.lost).map(\.held) == [.milliseconds(60_000 - 602 - 6_000)])
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("events wait for a slow reader, who learns how many were dropped; they end with the instance")
+    func slowReader() async throws {
+        let redlock = try Redlock(nodes: InMemoryNodes(1))
+        let (few, all) = (redlock.events(bufferingNewest: 2), redlock.events())
+        for _ in 1...5 { try await redlock.withLock("a") { _ in } }
+        await redlock.shutdown()
+        let kinds = await all.reduce(into: []) { $0.append($1.kind) }
+        #expect(kinds.contains(.nodeConnected) && kinds.count { $0 == .acquired } == 5 && all.droppedCount == 0)
+        #expect(await few.reduce(into: []) { $0.append($1.kind) } == kinds.suffix(2))
+        #expect(few.droppedCount == kinds.count - 2)
+    }
+
+    @Test("health counts votes, leases and callers that wait, without a command")
+    func health() async throws {
+        let nodes = InMemoryNodes(5)
+        let redlock = try Redlock(nodes: nodes)
+        let lease = try await redlock.acquire("r", ttl: .seconds(60), autoRenew: false)
+        let waiting = immediateTask {
+            try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(600), autoRenew: false)
+        }
+        let healthy = await redlock.health
+        #expect(healthy.voting == 5 && healthy.spare == 2 && healthy.hasQuorum)
+        #expect(healthy.nodes == 5 && healthy.quorum == 3)
+        #expect(healthy.leases == 1 && healthy.waiting == 1 && healthy.owedReleases == 0)
+        for node in nodes[0..<3] { node.stop() }
+        while await redlock.health.voting > 2 { await Task.yield() }
+        #expect(await redlock.health.hasQuorum == false)
+        waiting.cancel()
+        _ = try? await waiting.value
+        await lease.release()
+        await redlock.shutdown()
+        #expect(await redlock.health.voting == 0)
+    }
+
+    @Test("health counts what was asked before it, also if both arrive while the instance works")
+    func healthAfterEarlierCalls() async throws {
+        let redlock = Locked<Redlock?>(nil)
+        let calls = Locked<(Task<Lease, any Error>, Task<Int, Never>)?>(nil)
+        var configuration = Redlock.Configuration()
+        // Calls from an observer are handled together, when the observer has returned.
+        configuration.observe { event in
+            guard event.kind == .acquired, let redlock = redlock.withLock({ $0 }) else { return }
+            let waiting = immediateTask {
+                try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(600), autoRenew: false)
+            }
+            let health = immediateTask { await redlock.health.waiting }
+            calls.withLock { $0 = (waiting, health) }
+        }
+        let instance = try Redlock(nodes: InMemoryNodes(3), configuration: configuration)
+        redlock.withLock { $0 = instance }
+        let lease = try await instance.acquire("r", ttl: .seconds(60), autoRenew: false)
+        redlock.withLock { $0 = nil }
+        let (waiting, health) = try #require(calls.withLock { $0 })
+        #expect(await health.value == 1)
+        waiting.cancel()
+        _ = try? await waiting.value
+        await lease.release()
+        await instance.shutdown()
+    }
+
+    @Test("a reader of events gets the newest one, whatever its limit is")
+    func smallestBuffer() async throws {
+        let clock = ManualClock()
+        let nodes = InMemoryNodes(3, clock: clock)
+        let redlock = try Redlock(nodes: nodes)
+        let events = redlock.events(bufferingNewest: 0)
+        try await redlock.withLock("r") { _ in }
+        await redlock.shutdown()
+        #expect(await events.contains { _ in true })
+    }
+
+    @Test("an event about an error has its code")
+    func codes() async throws {
+        let nodes = InMemoryNodes(1, clock: ManualClock())
+        let events = Locked<[String]>([])
+        var configuration = Redlock.Configuration()
+        configuration.observe { event in
+            if let code = event.code { events.withLock { $0.append("\(event.kind.rawValue) \(code.rawValue)") } }
+        }
+        try await Redlock.withClient(nodes: nodes, configuration: configuration) { redlock in
+            nodes.occupy("taken", for: .seconds(60))
+            _ = try await redlock.tryLock("taken", ttl: .seconds(10), autoRenew: false)
+            let lease = try await redlock.acquire("r", ttl: .seconds(10), autoRenew: false)
+            nodes[0].refuse(with: "MISCONF")
+            _ = try? await lease.extend()
+            _ = try? await redlock.tryLock("other", ttl: .seconds(10), autoRenew: false)
+            nodes[0].accept()
+            nodes.takeAway("r")
+            _ = try? await lease.extend()
+            await lease.release()
+        }
+        let expected = ["refused heldByAnother", "renewalFailed notExtended", "refused unavailable", "lost lost"]
+        #expect(Set(events.withLock { $0 }).isSuperset(of: expected))
+    }
+}

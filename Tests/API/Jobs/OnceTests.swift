@@ -1,0 +1,115 @@
+import Redlock
+import RedlockPlatform
+import RedlockTestSupport
+import RedlockTesting
+import Testing
+
+@Suite("What the caller of `once` is told", .timeLimit(.minutes(1)))
+struct OnceTests {
+    private struct Broken: Error {}
+
+    private let clock = ManualClock()
+    private let nodes: InMemoryNodes
+    private let redlock: Redlock
+    private let run = ScheduledRun("1")
+
+    init() throws {
+        nodes = InMemoryNodes(1, clock: clock)
+        redlock = try Redlock(nodes: nodes)
+    }
+
+    @Test("The body's error is thrown, even if the lock or the record is lost", arguments: [false, true])
+    func failure(losesKey: Bool) async {
+        await #expect(throws: Broken.self) {
+            try await redlock.once("job", run: run) { _ in
+                if losesKey { nodes.takeAway("job") } else { nodes[0].refuse(with: "OOM") }
+                throw Broken()
+            }
+        }
+    }
+
+    @Test("A lost lock is reported, although the success is stored")
+    func lostBeforeSuccess() async throws {
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.once("job", run: run) { _ in nodes.takeAway("job") }
+        }
+        #expect(error?.code == .lost)
+        #expect(try await redlock.once("job", run: run) { _ in true } == nil)
+    }
+
+    @Test("The event of a failed attempt says whether it was the last", arguments: [1, 2])
+    func lastAttempt(attempts: Int) async throws {
+        let codes = Locked<[RedlockError.Code?]>([])
+        var configuration = Redlock.Configuration()
+        configuration.observe { event in
+            if event.kind == .runFailed { codes.withLock { $0.append(event.code) } }
+        }
+        let observed = try Redlock(nodes: nodes, configuration: configuration)
+        await #expect(throws: Broken.self) {
+            try await observed.once("job", run: run, policy: JobPolicy(attempts: attempts)) { _ in throw Broken() }
+        }
+        try await eventually("the event comes") { codes.withLock { !$0.isEmpty } }
+        #expect(codes.withLock { $0 } == [attempts == 1 ? .attemptsExhausted : nil])
+    }
+
+    @Test("A shared lock and a name of more than 512 bytes are refused", arguments: [false, true])
+    func invalid(isShared: Bool) async {
+        let name = String(repeating: "a", count: isShared ? 512 : 513)
+        let kind: LockKind<Lease> = isShared ? .shared : .exclusive
+        let error = await #expect(throws: RedlockError.self) { try await redlock.once(name, kind, run: run) { _ in } }
+        #expect(error?.code == .invalidArgument)
+    }
+
+    @Test("A run that succeeded during the wait is done, even if the lock went to somebody else")
+    func doneWhileWaiting() async throws {
+        let rival = try Redlock(nodes: nodes)
+        let late = try Redlock(nodes: nodes)
+        let calls = try await redlock.once("job", run: run) { _ in
+            let lock = Task { try await rival.acquire("job", waitingUpTo: .seconds(5)) }
+            await nodes.wait { $0.queueLength(of: "job") == 1 }
+            await clock.advance(by: .milliseconds(10))
+            let job = Task { try await late.once("job", run: run, waitingUpTo: .seconds(5)) { _ in true } }
+            await nodes.wait { $0.queueLength(of: "job") == 2 }
+            return (lock: lock, job: job)
+        }
+        await clock.advance(by: .seconds(6))
+        #expect(try await calls?.job.value == nil)
+        try await #require(calls).lock.value.release()
+    }
+
+    @Test("A time limit that passes after the end has no effect")
+    func timeLimitAfterEnd() async throws {
+        let lease = try await redlock.once("job", run: run, policy: JobPolicy(timeLimit: .seconds(5))) { $0.lease }
+        await clock.advance(by: .seconds(6))
+        #expect(try #require(lease).loss == nil)
+    }
+
+    @Test("a job's own error is not taken for the news that its run is done")
+    func innerDone() async throws {
+        let inner = RedlockError(.heldByAnother, "held", resource: "inner")
+        await #expect(throws: inner) { try await redlock.once("job", run: ScheduledRun("1")) { _ in throw inner } }
+    }
+
+    @Test("a run is remembered until the next one is due, although the caller asks for less")
+    func longPeriod() async throws {
+        let run = try Schedule.every(.seconds(30 * 86_400)).dueRun()
+        try await redlock.once("job", run: run, rememberedFor: .seconds(1)) { _ in }
+        await clock.advance(by: .seconds(60))
+        #expect(try await redlock.once("job", run: run) { _ in true } == nil)
+    }
+
+    @Test("a run whose task was cancelled is not done, although its body returns")
+    func cancelledRun() async throws {
+        let (started, start) = AsyncStream<Void>.makeStream()
+        let task = Task {
+            try await redlock.once("job", run: ScheduledRun("1")) { _ in
+                start.finish()
+                try? await Task.sleep(for: .seconds(600))
+            }
+        }
+        for await _ in started {}
+        task.cancel()
+        await #expect(throws: CancellationError.self) { try await task.value }
+        #expect(try await redlock.once("job", run: ScheduledRun("1")) { _ in true } == true)
+    }
+}

@@ -1,0 +1,138 @@
+import Redlock
+import RedlockAdmin
+import RedlockPlatform
+import RedlockTesting
+import Testing
+
+@Suite("A task that asks for what it holds")
+struct NestingTests {
+    @Test("is refused at once, however long it would wait")
+    func refused() async throws {
+        let redlock = try Redlock(nodes: InMemoryNodes(3))
+        try await redlock.withLock("a", ttl: .seconds(10)) { _ in
+            for wait in [Duration.zero, .seconds(3_600)] {
+                let error = await #expect(throws: RedlockError.self) {
+                    try await redlock.withLock("a", ttl: .seconds(10), waitingUpTo: wait) { _ in }
+                }
+                #expect(error?.code == .alreadyHeld)
+            }
+            let byHand = await #expect(throws: RedlockError.self) {
+                try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .seconds(3_600), autoRenew: false)
+            }
+            #expect(byHand?.code == .alreadyHeld)
+            try await redlock.withLock("b", ttl: .seconds(10)) { _ in }
+        }
+        try await redlock.withLock("a", ttl: .seconds(10), waitingUpTo: .seconds(60)) { _ in }
+        await redlock.shutdown()
+    }
+
+    @Test("joins its own lease if it says reentrant, and the outer call releases it")
+    func joins() async throws {
+        let nodes = InMemoryNodes(3)
+        let redlock = try Redlock(nodes: nodes)
+        let depth = try await redlock.withLock("a", ttl: .seconds(10)) { outer in
+            try await redlock.withLock("b", ttl: .seconds(10)) { _ in
+                let depth = try await redlock.withLock("a", ttl: .seconds(10), reentrant: true) { inner in
+                    #expect(inner === outer)
+                    return 3
+                }
+                #expect(outer.isValid && nodes.isHeld("a"))
+                return depth
+            }
+        }
+        #expect(depth == 3)
+        await nodes.wait { !$0.hasKey("a") }
+        await redlock.shutdown()
+    }
+
+    @Test("reentrant acquires the lock if the task does not hold it")
+    func acquires() async throws {
+        let nodes = InMemoryNodes(3)
+        let redlock = try Redlock(nodes: nodes)
+        try await redlock.withLock("a", ttl: .seconds(10), reentrant: true) { _ in #expect(nodes.isHeld("a")) }
+        await redlock.shutdown()
+    }
+
+    @Test("joins a lost lease: the body does not run, and the loss is thrown")
+    func joinsLost() async throws {
+        let nodes = InMemoryNodes(3)
+        let redlock = try Redlock(nodes: nodes)
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.withLock("a", ttl: .seconds(10)) { lease -> Void in
+                nodes.takeAway("a")
+                _ = try? await lease.extend()
+                try await redlock.withLock("a", ttl: .seconds(10), reentrant: true) { _ -> Void in
+                    Issue.record("the body ran under a lost lease")
+                }
+            }
+        }
+        #expect(error?.code == .lost)
+        await redlock.shutdown()
+    }
+
+    @Test("a task that was started in the body waits for the lock", .timeLimit(.minutes(1)), arguments: [false, true])
+    func followUp(reentrant: Bool) async throws {
+        try await Redlock.withClient(nodes: InMemoryNodes(3)) { redlock in
+            let (first, task) = try await redlock.withLock("a") { lease in
+                let task = Task {
+                    try await redlock.withLock("a", waitingUpTo: .seconds(60), reentrant: reentrant) { $0.id }
+                }
+                while await redlock.health.waiting == 0 { await Task.yield() }
+                return (lease.id, task)
+            }
+            #expect(try await task.value != first)
+        }
+    }
+
+    @Test("gets no fencing token by joining a lease that has none")
+    func joinsUnfenced() async throws {
+        try await Redlock.withClient(nodes: InMemoryNodes(1)) { redlock in
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.withLock("a") { _ in
+                    try await redlock.withLock("a", .fenced, reentrant: true) { _ in }
+                }
+            }
+            #expect(error?.code == .alreadyHeld)
+        }
+    }
+
+    @Test("a nested permit is refused with advice that works")
+    func permits() async throws {
+        try await Redlock.withClient(nodes: InMemoryNodes(3, clock: ManualClock())) { redlock in
+            try await redlock.withLock("p", .permit(of: 2)) { outer in
+                let error = await #expect(throws: RedlockError.self) {
+                    try await redlock.withLock("p", .permit(of: 2)) { _ in }
+                }
+                #expect(error?.message.hasSuffix("`withLock` with `reentrant: true`") == true)
+                try await redlock.withLock("p", .permit(of: 2), reentrant: true) { #expect($0 === outer) }
+            }
+        }
+    }
+
+    @Test("another instance on the same nodes is another process")
+    func otherInstance() async throws {
+        let nodes = InMemoryNodes(3)
+        let (one, two) = (try Redlock(nodes: nodes), try Redlock(nodes: nodes))
+        try await one.withLock("a", ttl: .seconds(10)) { _ in
+            let error = await #expect(throws: RedlockError.self) {
+                try await two.acquire("a", ttl: .seconds(10), autoRenew: false)
+            }
+            #expect(error?.code == .heldByAnother)
+        }
+        await one.shutdown()
+        await two.shutdown()
+    }
+
+    @Test("withLockIfAvailable passes on a refusal that its body got")
+    func refusalInBody() async throws {
+        let nodes = InMemoryNodes(1, clock: ManualClock())
+        nodes.occupy("taken", for: .seconds(60))
+        try await Redlock.withClient(nodes: nodes) { redlock in
+            let skipped = try await redlock.withLockIfAvailable("taken") { _ in 1 }
+            #expect(skipped == nil)
+            await #expect(throws: RedlockError.self) {
+                try await redlock.withLockIfAvailable("free") { _ in try await redlock.withLock("taken") { _ in } }
+            }
+        }
+    }
+}

@@ -1,0 +1,80 @@
+import RedlockHost
+import RedlockPlatform
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+
+@Suite("redlock-bench")
+struct BenchCommandTests {
+    private func bench(_ arguments: String...) async throws -> Programs.Outcome {
+        try await Programs.run([Programs.bench] + arguments)
+    }
+
+    /// Slow: it measures every case.
+    @Test("A quick run on its own servers prints figures for every case, as a table and as JSON")
+    func quick() async throws {
+        let json = try await bench("--quick", "--time", "30ms", "--leases", "200", "--json")
+        #expect(json.status == .exited(0), "\(json.lines)")
+        let object = try #require(json.lines.first)
+        #expect(json.lines.count == 1)
+        #expect(object.hasPrefix("{\"schema\":\"redlock-bench\",\"version\":2,"))
+        for benchCase in ["one-node", "one-node-plain", "one-node-delay", "healthy", "hung", "delay"] {
+            #expect(object.contains("{\"case\":\"\(benchCase)\",\"callers\":1,"))
+            #expect(object.contains("{\"case\":\"\(benchCase)\",\"callers\":64,"))
+        }
+        for member in [
+            "\"one-process\"", "\"processes\"", "bytes_per_waiter", "fairness_jain", "\"to_task_baseline\"",
+            "\"to_hiredis\"", "\"reclaim\":[{\"count\":200,",
+        ] {
+            #expect(object.contains(member))
+        }
+
+        let table = try await bench("--quick", "--time", "30ms", "--case", "healthy")
+        #expect(table.status == .exited(0))
+        // The lock,  the wire with tasks, and hiredis used the ordinary way.
+        #expect(table.lines.count { $0.hasPrefix("healthy ") } == 6)
+    }
+
+    @Test("On given nodes it runs only the harmless cases, and leaves no key")
+    func nodesGiven() async throws {
+        let cluster = try await startCluster(nodes: 3, persistence: .none)
+        let nodes = cluster.urls.flatMap { ["--node", $0] }
+        let outcome = try await Programs.run(
+            [Programs.bench] + nodes + ["--quick", "--time", "30ms", "--leases", "200", "--json"])
+        #expect(outcome.status == .exited(0), "\(outcome.lines)")
+        #expect(outcome.lines.first?.contains("\"own_nodes\":0") == true)
+        #expect(outcome.lines.first?.contains("\"case\":\"healthy\"") == true)
+        #expect(outcome.lines.first?.contains("\"case\":\"hung\"") == false)
+        for node in cluster.nodes { #expect(node.command("DBSIZE") == .integer(0)) }
+    }
+
+    @Test("Wrong arguments exit with 64 and a message; an unreachable node exits with 69")
+    func refusals() async throws {
+        for (arguments, words) in [
+            (["--case", "sick"], "--case is 'sick'; it must be"), (["--rounds", "many"], "must be a number"),
+            (["--rounds", "0"], "from 1 to 100"), (["--callers", "1,,2"], "not a list of whole numbers"),
+            (["--time", "soon"], "is not a time"), (["extra"], "unexpected argument 'extra'"),
+            (["--node", "redis://a", "--case", "hung"], "cannot run on nodes given"),
+        ] {
+            let outcome = try await Programs.run([Programs.bench] + arguments)
+            #expect(outcome.status == .exited(64))
+            #expect(outcome.lines.joined().contains(words), "\(outcome.lines)")
+        }
+        let outcome = try await bench("--node", "redis://127.0.0.1:1", "--quick")
+        #expect(outcome.status == .exited(69), "\(outcome.lines)")
+    }
+}
+
+/// The children of a process, from the kernel's list of all processes.
+private func children(of id: pid_t) -> [pid_t] {
+    (Folder.names(in: "/proc") ?? []).compactMap { pid_t($0) }.filter { parent(of: $0) == id }
+}
+
+/// The parent's ID is the fourth word of /proc/ID/stat. The second word is a name in parentheses.
+private func parent(of id: pid_t) -> pid_t? {
+    guard let text = Folder.text(of: "/proc/\(id)/stat"), let bracket = text.lastIndex(of: ")") else { return nil }
+    let words = text[text.index(after: bracket)...].split(separator: " ")
+    return words.count > 1 ? pid_t(words[1]) : nil
+}

@@ -1,0 +1,204 @@
+import RedlockHost
+import RedlockPlatform
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+
+@Suite("redlock run and the processes that its command leaves behind")
+struct DescendantTests {
+    private func worker(of program: Conversation) async throws -> pid_t {
+        try #require(await program.skip(to: "worker ").split(separator: " ").last.flatMap { pid_t($0) })
+    }
+
+    @Test("The lock lasts until the last process of the group has ended, and a line names it")
+    func held() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try cluster.start("exec $RUN r -- sh -c 'sleep 60 & echo worker $!; exit 3'")
+        let worker = try await worker(of: program)
+        await program.skip(to: "\(worker) (sleep). The lock is held until then")
+        try await cluster.expect("$RUN -n r -- true", exits: 75)
+        kill(worker, SIGKILL)
+        await program.expect(exit: 3)
+        #expect(!cluster.hasKey("r"))
+    }
+
+    @Test("With --release-at-exit a daemon runs on without the lock")
+    func daemon() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try cluster.start(
+            "exec $RUN --release-at-exit r -- sh -c 'sleep 60 >/dev/null 2>&1 & echo worker $!'")
+        let worker = try await worker(of: program)
+        await program.expect(exit: 0)
+        #expect(!hasEnded(worker) && !cluster.hasKey("r"))
+        kill(worker, SIGKILL)
+    }
+
+    @Test("The rest of the group ends with redlock, and with the lock", arguments: [SIGTERM, SIGINT, SIGKILL, 0])
+    func ended(by signal: Int32) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try cluster.start("exec $RUN -v --ttl 3s r -- sh -c 'sleep 600 & echo worker $!'")
+        let worker = try await worker(of: program)
+        await program.skip(to: "command ended")
+        if signal == 0 { cluster.onAll("DEL", "r") } else { program.process.signal(signal) }
+        try await eventually("the worker ends") { hasEnded(worker) }
+        if signal == 0 { await program.expect(exit: 76) }
+    }
+
+    @Test("Before redlock stops its group, the members get SIGTSTP, so that an inner redlock can stop its command")
+    func stop() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try cluster.start(
+            #"exec $RUN -v r -- sh -c 'exec 3<&0; (read x; trap "echo stops" TSTP; echo ready; while :; do :; done) <&3 &'"#
+        )
+        await program.skip(to: "command ended")
+        program.write("go")
+        await program.skip(to: "ready")
+        program.process.signal(SIGTSTP)
+        await program.skip(to: "stops")
+    }
+
+    @Test(
+        "A stopped command does not continue after its lock has ended, unless it has a long grace",
+        arguments: ["", "--grace 60s"])
+    func continued(grace: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        // With job control, the kernel stops redlock, because its shell could continue it.
+        let shell = try cluster.start(
+            #"set -m; $RUN \#(grace) --ttl 2s r -- sh -c 'trap "" TERM; trap "echo runs; exit" CONT; kill -TSTP $PPID; while :; do :; done' & "#
+                + "wait $!; echo stopped; read x; bg >/dev/null; wait $!")
+        await shell.skip(to: "stopped")
+        try await TestNodes(cluster).waitUntilNoneHas("r")
+        #expect(await shell.expect(exit: 76).contains("runs") == !grace.isEmpty)
+    }
+
+    @Test("A command that stops with less than its grace left is killed, and redlock does not stop")
+    func stopsLate() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect(
+            #"set -m; $RUN --ttl 60s --max-hold 3s r -- sh -c 'trap "kill -TSTP $PPID" TERM; sleep 60 & wait; exec sleep 60' & wait $!"#,
+            exits: 76)
+    }
+
+    @Test("If the last worker ends while it is being stopped, redlock finishes its run")
+    func endsWhileStopping() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect(
+            #"set -m; $RUN --once 2026-12-01 r -- sh -c '(trap exit TSTP; while kill -0 $$; do sleep 0.01; done; "#
+                + "kill -TSTP $PPID; while :; do :; done) &' & wait $!")
+        try await cluster.expect("$RUN --once 2026-12-01 r -- true", exits: 77)
+    }
+
+    @Test("The command of an inner run can read from the terminal")
+    func nestedPrompt() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let run = CLI.line(["run"], on: [cluster.urls[0]])
+        let terminal = try Terminal(running: "set -m; \(run) a -- \(run) b -- sh -c 'read x; exit $x'; exit $?")
+        terminal.type("7\n")
+        #expect(await terminal.status() == .exited(7))
+    }
+
+    @Test("If SIGINT ends a shell, its background processes end too")
+    func background() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try cluster.start("exec $RUN r -- sh -c '(echo begins; exec sleep 600) & wait'")
+        await program.skip(to: "begins")
+        program.process.signal(SIGINT)
+        try await eventually("it ends") { hasEnded(program.process.id) }
+    }
+
+    @Test("--forever ends with the shell of its terminal")
+    func hangUp() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let run = CLI.line(["run"], on: [cluster.urls[0]])
+        let terminal = try Terminal(running: "\(run) --forever r -- sh -c 'echo $PPID begins; exec sleep 600' & read x")
+        let line = await terminal.read { $0.contains("begins") }
+        let process = try #require(line.split(whereSeparator: \.isWhitespace).dropLast().last.flatMap { pid_t($0) })
+        defer { if !hasEnded(process) { kill(process, SIGKILL) } }
+        terminal.type("\n")
+        _ = await terminal.status()
+        try await eventually("it ends") { hasEnded(process) }
+    }
+
+    @Test("--forever kills the rest of the group before the next start, and at its own end")
+    func forever() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let service = try cluster.start(
+            #"exec $RUN --forever --grace 50ms r -- sh -c 'trap "" TERM; sleep 600 & trap - TERM; echo worker $!; read x'"#
+        )
+        let first = try await worker(of: service)
+        service.write("end")
+        let second = try await worker(of: service)
+        #expect(hasEnded(first))
+        service.process.signal(SIGTERM)
+        try await eventually("the worker ends") { hasEnded(second) }
+        await service.expect(exit: 128 + SIGTERM)
+    }
+
+    /// Slow: the command must outlive the signals by more than a second, and each start follows a pause.
+    @Test(
+        "--forever outlasts signals that its command handles, a reload between two runs, and a command that is missing")
+    func handled() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let folder = try TemporaryFolder()
+        let app = "\(folder.path)/app"
+        let service = try cluster.start(
+            #"ln -s /bin/sh \#(app); exec $RUN --forever r -- \#(app) -c 'trap "echo handled" INT QUIT; echo begins; "#
+                + "while test -e \(app); do sleep 0.05 & wait; done; sleep 1.1; exit 1'")
+        await service.skip(to: "begins")
+        for signal in [SIGQUIT, SIGINT] {
+            service.process.signal(signal)
+            await service.skip(to: "handled")
+        }
+        unsafe unlink(app)
+        await service.skip(to: "retrying")
+        service.process.signal(SIGHUP)
+        await service.skip(to: "retrying")
+        service.process.signal(SIGINT)
+        await service.expect(exit: 128 + SIGINT)
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test("--forever ends if its command dies of a SIGINT that was passed on, or cannot be started at all")
+    func interrupted() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let service = try cluster.start("exec $RUN --forever r -- env --default-signal sh -c 'echo begins; read x'")
+        await service.skip(to: "begins")
+        service.process.signal(SIGINT)
+        try await eventually("it ends") { hasEnded(service.process.id) }
+        try await cluster.expect("$RUN --forever r -- /no/such", exits: 127)
+    }
+
+    @Test("a helper that the shell started before `exec redlock` is not under the lock")
+    func stranger() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect(
+            """
+            file=$(mktemp); trap 'kill $(cat $file); rm $file' EXIT
+            (sleep 600 >/dev/null 2>&1 & echo $! >$file; exec $RUN r -- true) && kill -0 $(cat $file)
+            """)
+    }
+
+    @Test("the lock outlasts a chain of processes, each of which starts the next in a new session")
+    func chain() async throws {
+        let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
+        try folder.write(#"if [ $1 -gt 0 ]; then setsid sh chain $(($1 - 1)) & else touch done; fi"#, to: "chain")
+        try await cluster.expect("cd \(folder.path); $RUN r -- sh chain 600; test -e done")
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test(
+        "a loss ends a worker in another process group or session",
+        arguments: ["", "--release-at-exit"], ["timeout 100", "setsid", ""])
+    func descendants(options: String, wrapper: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let run = try cluster.start(
+            #"$RUN --ttl 2 \#(options) r -- sh -c '\#(wrapper) sh -c "trap \"\" TERM; echo \$\$; exec sleep 100" & wait'"#
+        )
+        let worker = try #require(await run.readLine().flatMap { Int32($0) })
+        cluster.onAll("DEL", "r")
+        try await eventually("the worker is gone", within: .seconds(30)) { kill(worker, 0) != 0 }
+        await run.expect(exit: 76)
+    }
+}

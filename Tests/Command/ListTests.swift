@@ -1,0 +1,54 @@
+import Redlock
+import RedlockHost
+import RedlockPlatform
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+
+@Suite("redlock list")
+struct ListTests {
+    @Test("list shows the locks that are held, and nothing else")
+    func list() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        cluster.onAll("SET", "cache", "value")
+        let lines = try await cluster.expect(
+            "$RUN --once 1 done -- true; $RUN --fencing a -- $RUN -s b -- $R list $LOOK")
+        #expect(lines.map { $0.prefix(11) } == ["'a' is held", "'b' is held"])
+    }
+
+    @Test("list fails if it cannot read a key")
+    func listWithoutPermission() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect("$ACQUIRE r")
+        cluster.onAll("ACL", "SETUSER", "default", "resetkeys", "~app:*")
+        try await cluster.expect("$R list $LOOK", exits: 69, saying: "NOPERM")
+    }
+
+    #if PostgreSQL || MySQL || Etcd
+    @Test("list shows the held locks with a prefix, over several pages", arguments: OtherStore.all)
+    func otherStores(on store: OtherStore) async throws {
+        let server = try await store.start()
+        let redlock = try Redlock.forTest([server.url])
+        let names = (0..<1_010).map { "job:\($0)" } + ["a", "z"]
+        let leases = try await withThrowingTaskGroup(of: Lease.self) { group in
+            for name in names {
+                group.addTask {
+                    try await redlock.acquire(name, ttl: .seconds(600), waitingUpTo: .seconds(100), autoRenew: false)
+                }
+            }
+            return try await group.reduce(into: [Lease]()) { $0.append($1) }
+        }
+        await leases.first { $0.resource == "job:7" }?.release()
+        let listed = try await CLI.run([
+            "list", "--timeout", "60s", "--node", server.url, "job:",
+        ])
+        #expect(listed.status == .exited(0) && listed.lines.count == 1_009, "\(listed.lines.suffix(3))")
+        await withDiscardingTaskGroup { group in
+            for lease in leases { group.addTask { await lease.release() } }
+        }
+        await redlock.shutdown()
+    }
+    #endif
+}

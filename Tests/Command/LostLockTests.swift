@@ -1,0 +1,97 @@
+import Redlock
+import RedlockHost
+import RedlockPlatform
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+
+@Suite("redlock run after the loss of its lock")
+struct LostLockTests {
+    @Test("Standard error reports that a lock is at risk, and that the risk has ended")
+    func atRisk() async throws {
+        let cluster = try await startCluster(nodes: 3, persistence: .everyWrite)
+        cluster.nodes[2].kill()
+        let nodes = cluster.urls.flatMap { ["--node", $0] }
+        let program = try Conversation(
+            CLI.words(["run", "--node-timeout", "2s", "--ttl", "10s"]) + nodes + ["r", "--", "cat"])
+        let risk = await program.readLine()
+        #expect(risk?.contains("no spare node") == true, "\(risk ?? "nothing")")
+        #expect(risk?.contains("127.0.0.1:\(cluster.nodes[2].port)") == true)
+        try await onOwnThread { Result { try cluster.nodes[2].start() } }.get()
+        #expect(await program.readLine()?.contains("no longer") == true)
+        #expect(await program.finish().status == .exited(0))
+        #expect(!cluster.hasKey("r"))
+    }
+
+    @Test("The grace period covers the whole group, also when the command itself ends at once")
+    func graceOfTheGroup() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        // The shell dies of SIGTERM; its child needs a while longer.
+        let script = """
+            sh -c 'trap "sleep 0.3; echo cleaned up; exit" TERM; echo ready; while :; do sleep 0.05; done' &
+            wait
+            """
+        let program = try Conversation(
+            CLI.words(["run", "--ttl", "3s", "--grace", "60s", "r", "--", "sh", "-c", script], on: cluster.urls))
+        await program.expect("ready")
+        cluster.takeAway("r")
+        let outcome = await program.finish()
+        #expect(outcome.status == .exited(76))
+        #expect(outcome.lines.contains("cleaned up"), "\(outcome.lines)")
+    }
+
+    @Test("Processes of the group that outlive the grace period are killed")
+    func endOfTheGrace() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        let script = "sh -c 'trap \"\" TERM; echo $$; while :; do sleep 0.05; done' & wait"
+        let program = try Conversation(
+            CLI.words(["run", "--ttl", "3s", "--grace", "100ms", "r", "--", "sh", "-c", script], on: cluster.urls))
+        let process = try #require(await program.readLine().flatMap { Int32($0) })
+        cluster.takeAway("r")
+        #expect(await program.finish().status == .exited(76))
+        try await eventually("it is gone") { hasEnded(process) }
+    }
+
+    @Test("During the grace period signals reach the rest of the group")
+    func signalInTheGrace() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        // The command itself ends at once; its child ends only on USR1.
+        let script = """
+            bash -c 'trap "" TERM; trap "echo signalled; exit" USR1; echo ready; while :; do sleep 0.05; done' &
+            exec sleep 600
+            """
+        let program = try Conversation(
+            CLI.words(["run", "-v", "--ttl", "3s", "--grace", "5m", "r", "--", "bash", "-c", script], on: cluster.urls))
+        while let line = await program.readLine(), line != "ready" {}
+        cluster.takeAway("r")
+        while let line = await program.readLine(), !line.contains("command ended") {}
+        program.process.signal(SIGUSR1)
+        let outcome = await program.finish()
+        #expect(outcome.lines.contains("signalled"), "\(outcome.lines)")
+        #expect(outcome.status == .exited(76))
+    }
+
+    @Test("a command that is stopped gets to handle its SIGTERM at a loss")
+    func stoppedAtLoss() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect(
+            "$RUN --max-hold 10s --grace 60s r -- sh -c 'trap \"echo tidied; exit\" TERM; kill -STOP $$; sleep 60'",
+            exits: 76, saying: "tidied")
+    }
+
+    @Test("a command that ignores SIGTERM is killed by the end of --max-hold, however long the TTL is")
+    func graceOfShortHold() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let lines = try await cluster.expect(
+            "$RUN --ttl 1h --max-hold 4s r -- sh -c 'trap \"\" TERM; sleep 30; echo outlived'", exits: 76)
+        #expect(!lines.contains("outlived"))
+    }
+
+    @Test("the exit code is 76 if the release finds the lock gone")
+    func gone() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect("$RUN r -- redis-cli -p \(cluster.nodes[0].port) del r", exits: 76)
+    }
+}

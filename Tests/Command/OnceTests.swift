@@ -1,0 +1,270 @@
+import Redlock
+import RedlockAdmin
+import RedlockHost
+import RedlockPlatform
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+
+@Suite("redlock run --once, --every and --cron")
+struct OnceTests {
+    @Test("--once runs the command once for a run; then the exit code is 77, or 0 with --once-ok")
+    func once() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        let job = ["job", "--", "sh", "-c", "echo $REDLOCK_RESOURCE $REDLOCK_RUN; exit $CODE"]
+        let slot = ["--once", "2026-12-01T03:00", "--retry-delay", "1ms"]
+        func run(_ options: [String], exiting code: Int = 0) async throws -> Programs.Outcome {
+            let nodes = cluster.urls.flatMap { ["--node", $0] }
+            return try await Programs.run(["env", "CODE=\(code)"] + CLI.words(["run"]) + nodes + options + job)
+        }
+        #expect(try await run(slot, exiting: 3).status == .exited(3))
+        let first = try await run(slot)
+        #expect(first.status == .exited(0) && first.lines == ["job 2026-12-01T03:00"], "\(first.lines)")
+        let second = try await run(slot)
+        #expect(second.status == .exited(77) && second.lines.isEmpty, "\(second.lines)")
+        #expect(try await run(slot + ["--once-ok"]).status == .exited(0))
+        #expect(try await run(slot + ["--json"]).lines.last?.contains(#""event":"alreadyDone""#) == true)
+        #expect(try await run(["--once", "2026-12-02"]).lines == ["job 2026-12-02"])
+    }
+
+    @Test("Of twenty commands for one run, one succeeds, while nodes are killed and started")
+    func many() async throws {
+        let cluster = try await startCluster(nodes: 5)
+        for slot in ["2026-12-01", "2026-12-02", "2026-12-03"] {
+            let faults = Task {
+                for node in cluster.nodes.prefix(2) {
+                    node.kill()
+                    try? await Task.sleep(for: .milliseconds(100))
+                    try await onOwnThread { try node.start() }
+                }
+            }
+            let statuses = try await withThrowingTaskGroup(of: Programs.Outcome.self) { group in
+                for number in 0..<20 {
+                    group.addTask {
+                        // Every third command fails, and another takes over.
+                        try await CLI.run(
+                            [
+                                "run",
+                                "--ttl", "5s", "--wait", "60s", "--node-timeout", "5s", "--attempts", "20",
+                                "--retry-delay", "1ms", "--once", slot, "job", "--",
+                                "sh",
+                                "-c", "exit \(number % 3 == 0 ? 9 : 0)",
+                            ], on: cluster.urls)
+                    }
+                }
+                return try await group.reduce(into: []) { $0.append($1.status) }
+            }
+            try await faults.value
+            #expect(statuses.count { $0 == .exited(0) } == 1, "\(statuses)")
+            #expect(statuses.allSatisfy { [.exited(0), .exited(9), .exited(77)].contains($0) }, "\(statuses)")
+        }
+    }
+
+    @Test("--every takes the run from the clock; --at-least leaves the lock behind")
+    func every() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        let daily = ["--every", "1d+\(time(nil) % 86_400)s", "job", "--", "sh", "-c", "echo $REDLOCK_RUN"]
+        let first = try await CLI.run(["run"] + daily, on: cluster.urls)
+        #expect(first.status == .exited(0) && first.lines.first?.hasSuffix("Z") == true, "\(first.lines)")
+        #expect(try await CLI.run(["run"] + daily, on: cluster.urls).status == .exited(77))
+        #expect(
+            try await CLI.run(["run", "--at-least", "10m", "r", "--", "true"], on: cluster.urls).status == .exited(0))
+        #expect(try await CLI.run(["run", "-n", "r", "--", "true"], on: cluster.urls).status == .exited(75))
+    }
+
+    @Test(
+        "Wrong arguments exit with 64, and the message says what is right",
+        arguments: [
+            (["--once", ""], "needs a name"), (["--every", "0s"], "from 1 second to 366 days"),
+            (["--every", "15m+"], "is not a period"), (["--every", "15m+15m"], "less than the period"),
+            (["--once", "2026-12-01", "--every", "1d"], "give either --once or --every"),
+            (["--once-ok"], "needs --once"), (["--once-for", "1d"], "needs --once"),
+            (["--once-for", "0s", "--once", "2026-12-01"], "it must be from 1s"),
+            (["--once", "2026-12-01", "--at-least", "1m"], "--at-least cannot be combined with a job"),
+            (["--every", "1d", "--time-zone", "UTC"], "needs --schedule"),
+            (["--once", "a", "--starting-deadline", "1m"], "needs --schedule or --every"),
+            (["--forever", "--wait", "3s"], "--wait cannot be combined with --forever"),
+            (["--forever", "--every", "1d"], "--every cannot be combined with --forever"),
+        ])
+    func usage(_ options: [String], _ words: String) async throws {
+        let outcome = try await CLI.run(["run"] + options + ["r", "--", "true"])
+        #expect(outcome.status == .exited(64))
+        #expect(outcome.lines[0].contains(words), "\(outcome.lines)")
+    }
+
+    @Test("a schedule follows CRON_TZ, and the command keeps TZ")
+    func cronZone() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect(
+            "TZ=UTC0 CRON_TZ=JST-9 $RUN --schedule '0 3 * * *' r -- sh -c 'echo $REDLOCK_RUN $TZ'",
+            saying: "T18:00Z UTC0")
+    }
+
+    @Test("A run excludes other runs and a start by hand, and --once-ok is content only with its own run")
+    func oneAtATime() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start("exec $RUN --once v1 r -- sh -c 'echo begins; read x'")
+        await job.skip(to: "begins")
+        for (options, code) in [("", 75), ("--every 1d --once-ok", 75), ("--once v1", 75), ("--once v1 --once-ok", 0)] {
+            try await cluster.expect("$RUN -n \(options) r -- false", exits: Int32(code))
+        }
+        job.write("end")
+        await job.expect(exit: 0)
+    }
+
+    @Test("A start that has waited beyond its period does the run that is due then")
+    func superseded() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        cluster.onAll("SET", "r", "another client", "PX", "3000")
+        try await cluster.expect("$RUN --every 1s r -- echo runs", saying: "runs")
+    }
+
+    @Test("A named run has no limit of attempts unless one is set, and --rerun goes beyond that")
+    func attempts() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = "--once v1 --retry-delay 1ms r -- sh -c 'echo attempt $REDLOCK_ATTEMPT; exit 9'"
+        for attempt in 1...8 { try await cluster.expect("$RUN \(job)", exits: 9, saying: "attempt \(attempt)") }
+        try await cluster.expect("$RUN --attempts 8 --once-ok \(job)", exits: 70, saying: "exit code 9", "--rerun")
+        try await cluster.expect("$RUN --attempts 8 --rerun --once v1 r -- true")
+        try await cluster.expect("$RUN \(job)", exits: 77)
+    }
+
+    @Test("One machine retries a scheduled run for as long as its wait lasts")
+    func retries() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = "</dev/null $RUN --every 366d --retry-delay 1ms"
+        try await cluster.expect(
+            "echo work | $RUN --every 366d d -- sh -c '! read x'", exits: 1, saying: "standard input")
+        try await cluster.expect("\(job) --wait 1h a -- sh -c '[ $REDLOCK_ATTEMPT = 3 ]'")
+        try await cluster.expect("\(job) --wait 1h b -- false", exits: 1, saying: "attempt 7", "no attempt is left")
+        try await cluster.expect("\(job) -n c -- sh -c '[ $REDLOCK_ATTEMPT = 2 ]'", exits: 1)
+    }
+
+    @Test("A start by hand says that the run is done and how to repeat it; a normal night is silent")
+    func byHand() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let late = "TZ=UTC $RUN --once-ok --schedule '0 0 29 2 *'"
+        try await cluster.expect("\(late) a -- true")
+        try await cluster.expect("\(late) a -- false", saying: "is done already; --rerun")
+        #expect(try await cluster.expect("\(late) --rerun a -- echo again") == ["again"])
+        let night = "$RUN --every 366d --once-ok b -- true"
+        #expect(try await cluster.expect("\(night) && \(night) && $R status $LOOK --max-age 26h b").isEmpty)
+    }
+
+    @Test("A run that is given up behind another holder is reported, even if a conflict is no failure")
+    func givenUp() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        cluster.onAll("SET", "r", "another client", "EX", "3600")
+        try await cluster.expect("$RUN -n -E 0 --once v1 r -- true", saying: "giving up run 'v1'")
+    }
+
+    @Test("The exit code 0 after SIGTERM completes a run only with --trust-exit-code")
+    func trustedExitCode() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = #"--once v1 r -- sh -c 'trap "exit 0" TERM; kill $PPID; while :; do sleep 0.1; done'"#
+        try await cluster.expect("$RUN \(job)", exits: 143, saying: "--trust-exit-code")
+        try await cluster.expect("$RUN --trust-exit-code \(job)")
+        try await cluster.expect("$RUN \(job)", exits: 77)
+    }
+
+    @Test(
+        "Day fields that crontab and Kubernetes read differently are refused",
+        arguments: ["*/40,2-7 * 5", "1 * */2", "1,* * 5"])
+    func ambiguousDays(fields: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect("$RUN --schedule '0 6 \(fields)' r -- true", exits: 64, saying: "ambiguous")
+    }
+
+    @Test("A run whose process was killed has failed, and the next start takes it over")
+    func killed() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect("$RUN --once v1 r -- sh -c 'kill -9 $PPID'; redis-cli -u $REDLOCK_NODES DEL r")
+        try await cluster.expect("$R status $LOOK r", exits: 1, saying: "running now:  no", "its process died")
+        try await cluster.expect("$RUN r -- $RUN -n --once v1 --once-ok r -- true", exits: 75)
+        cluster.onAll("DEL", "r@v1:redlock-run")
+        #expect(try await cluster.expect("$RUN --once v1 r -- printenv REDLOCK_ATTEMPT").contains("2"))
+        // The last success outlasts the key of its run.
+        cluster.onAll("DEL", "r@v1:redlock-run")
+        try await cluster.expect("$RUN --once v1 r -- true", exits: 77)
+    }
+
+    @Test("A start that is far from any due time says so, unless it has the scheduler's --time-zone")
+    func otherZone() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = #"TZ=UTC $RUN --schedule "$(TZ=Asia/Tokyo date '+%M %H') * * *""#
+        try await cluster.expect("\(job) a -- true", saying: "started 15 h", "--time-zone")
+        #expect(try await cluster.expect("\(job) --time-zone Asia/Tokyo b -- true").isEmpty)
+        try await cluster.expect("\(job) --starting-deadline 1h c -- false", exits: 77, saying: "is skipped")
+        try await cluster.expect("$R status $LOOK c", exits: 1, saying: "last skipped")
+        try await cluster.expect("\(job) --time-zone UTC+9 d -- true", exits: 64)
+    }
+
+    @Test(
+        "A command that is asked to end and exits with 0 has not done its run",
+        arguments: [SIGTERM, SIGINT, SIGQUIT, SIGHUP])
+    func interrupted(by signal: Int32) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start(
+            #"exec $RUN --once 2026-12-01 r -- sh -c 'trap "exit 0" TERM INT QUIT HUP; echo begins; read x; exit 0'"#)
+        await job.skip(to: "begins")
+        job.process.signal(signal)
+        await job.expect(exit: 128 + signal, ["'r' is not done"])
+        try await cluster.expect("$RUN --once 2026-12-01 --attempts 1 r -- printenv REDLOCK_ATTEMPT", saying: "1")
+    }
+
+    @Test(
+        "Nodes that restart at the end of a job still get its outcome or its minimum hold",
+        arguments: [("--once 2026-12-01", 77), ("--at-least 1h", 75)])
+    func restart(option: String, codeOfNext: Int32) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start("exec $RUN -v --ttl 60s \(option) r -- sh -c 'read x'")
+        await job.skip(to: "command started")
+        cluster.nodes[0].kill()
+        job.write("end")
+        await job.skip(to: "command ended")
+        try await TestNodes(cluster)[0].start()
+        await job.expect(exit: 0)
+        try await cluster.expect("$RUN -n \(option) r -- true", exits: codeOfNext)
+    }
+
+    @Test("A command that has succeeded without its lock exits with 76, and is not run again")
+    func lost() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = "$RUN --ttl 60s --once 2026-12-01"
+        try await cluster.expect("\(job) b -- redis-cli -u $REDLOCK_NODES DEL b", exits: 76)
+        try await cluster.expect("\(job) b -- true", exits: 77)
+    }
+
+    @Test(
+        "A run is not done if a signal that was passed on kills a worker that outlived the command",
+        arguments: ["-v r", "r -- $RUN -v inner"])
+    func worker(rest: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start("exec $RUN --once 2026-12-01 \(rest) -- sh -c 'sleep 600 &'")
+        await job.skip(to: "command ended")
+        job.process.signal(SIGUSR1)
+        await job.expect(exit: 128 + SIGUSR1, ["is not done"])
+    }
+
+    @Test(
+        "TERM ends the wait for nodes that are to store the success",
+        .slow("the line and the end take 3 s each"))
+    func impatient() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start("exec $RUN --ttl 60s --once 2026-12-01 r -- redis-cli -u $REDLOCK_NODES SHUTDOWN")
+        await job.skip(to: "waiting up to")
+        job.process.signal(SIGTERM)
+        await job.expect(exit: 76, ["too few nodes have recorded that"])
+    }
+
+    @Test("A window that changes its size interrupts no run")
+    func window() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start("exec $RUN -v --once 2026-12-01 r -- sh -c 'exec 3<&0; cat <&3 &'")
+        await job.skip(to: "command ended")
+        job.process.signal(SIGWINCH)
+        await job.expect(exit: 0)
+    }
+}

@@ -1,0 +1,93 @@
+import Redlock
+import RedlockAdmin
+import RedlockHost
+import RedlockPlatform
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+
+/// Runs the command lines of the pages, by a shell instead of systemd and Kubernetes. `.ci/container` runs them under
+/// systemd and in the image, and ``JobTests`` has the line for cron.
+@Suite("Commands that people paste")
+struct PastedJobTests {
+    private static let kubernetes = "docs/operations/kubernetes.md"
+
+    /// What follows this text in the first line of the page that has it.
+    private static func rest(after text: String, in page: String) -> String? {
+        TextFile.lines(of: page).lazy.compactMap { line in
+            line.firstRange(of: text).map { String(line[$0.upperBound...]) }
+        }.first
+    }
+
+    /// The arguments of the container whose first option is this one, for a shell.
+    private static func container(_ option: String) -> String? {
+        rest(after: "command: [redlock, run, \(option)", in: kubernetes).map {
+            option + $0.dropLast().replacing(", ", with: " ")
+        }
+    }
+
+    @Test(
+        "A short report runs once, although three machines start it",
+        arguments: [
+            rest(after: "ExecStart=/usr/local/bin/redlock run ", in: "docs/guides/jobs.md"), container("\"--schedule"),
+        ])
+    func once(arguments: String?) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let line = try #require(arguments).replacing("/usr/local/bin/report", with: "printenv REDLOCK_RUN")
+        let runs = try await cluster.expect("for machine in 1 2 3; do $RUN \(line) 2>/dev/null || exit; done")
+        // The next run may become due during the test.
+        #expect(!runs.isEmpty && runs.count == Set(runs).count, "\(runs)")
+    }
+
+    @Test("The standby of the leader takes over when the leader's pod is deleted")
+    func leader() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let line = try #require(Self.container("--forever"))
+            .replacing("/usr/local/bin/scheduler", with: "sh -c 'echo leads; exec sleep 600'")
+        let first = try cluster.start("exec $RUN \(line)")
+        await first.skip(to: "leads")
+        let second = try cluster.start("exec $RUN \(line)")
+        first.process.signal(15)
+        await second.skip(to: "leads")
+        second.process.signal(15)
+        for pod in [first, second] { await pod.expect(exit: 143) }
+    }
+
+    @Test("A node is ready when it grants, and not before", .slow("it waits for a quarantine"))
+    func readiness() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let probe = try #require(Self.rest(after: "- test ", in: Self.kubernetes))
+            .replacing("redis-cli", with: "redis-cli -p \(cluster.nodes[0].port)")
+        try await cluster.expect("test \(probe) || $R run --nonblock r -- true", saying: "quarantine")
+        try await cluster.expect("until test \(probe); do sleep 0.1; done; $R run --nonblock r -- true")
+    }
+
+    @Test("The crontab of the documentation works in cron's environment, in the time zone of TZ")
+    func crontab() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let folder = try TemporaryFolder()
+        try folder.write("REDLOCK_NODES=\(cluster.urls[0])\n", to: "conf")
+        let line = try #require(TextFile.lines(of: "docs/guides/jobs.md").first { $0.hasPrefix("    0 3 * * *") })
+        let job = line.dropFirst(14).replacing(
+            "/usr/local/bin/redlock run", with: "REDLOCK_CONFIG=\(folder.path)/conf $RUN"
+        )
+        .replacing("/usr/local/bin/report", with: "env")
+        let lines = try await cluster.expect("env -i ASAN_OPTIONS=$ASAN_OPTIONS TZ=AEST-10 \(job)", saying: "T17:00Z")
+        #expect(!lines.contains { $0.hasPrefix("REDLOCK_NODES") })
+        for zone in ["Australia/Sidney", "'CET 1'", "/etc/passwd"] {
+            try await cluster.expect(
+                "env -i ASAN_OPTIONS=$ASAN_OPTIONS TZ=\(zone) \(job)", exits: 64, saying: "has no time zone")
+        }
+        try folder.write("REDLOCK_NODES=redis://:secret@127.0.0.1:1", to: "conf")
+        try await cluster.expect(
+            "cd \(folder.path); chmod 644 conf; REDLOCK_NODES= $R status --config conf r", exits: 69,
+            saying: "chmod 640")
+        let advised = try await cluster.expect(
+            "cd \(folder.path); chmod 640 conf; REDLOCK_NODES= $R status --config conf r", exits: 69)
+        #expect(!advised.joined().contains("chmod"))
+        try await cluster.expect("$R status --config /dev/zero r", exits: 64, saying: "at most 65536 bytes")
+        withExtendedLifetime(folder) {}
+    }
+}

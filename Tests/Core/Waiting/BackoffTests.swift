@@ -1,0 +1,36 @@
+import RedlockSimulation
+import Testing
+
+@testable import RedlockCore
+
+@Suite struct BackoffTests {
+    @Test(
+        "After split votes, the range of the pause grows exponentially from the round trip, up to its limit",
+        arguments: [(1, 0), (2, 30), (3, 150), (4, 500)] as [(UInt8, Int64)])
+    func splitVotes(splits: UInt8, longest: Int64) {
+        let pauses = (0..<1_000 as Range<UInt64>).map {
+            Rules.splitDelay(after: splits, roundTrip: Nanoseconds(10), atMost: Nanoseconds(500), random: $0).count
+        }
+        #expect(pauses.min() == 0 && pauses.max() == longest)
+    }
+
+    @Test("With a short quarantine, a node is dialled at least three times before the quarantine can end")
+    func shortQuarantine() {
+        var parameters = Parameters(nodes: 1)
+        parameters.quarantineTimes = QuarantineTimes(all: .milliseconds(1_200))
+        var context = Context(now: Instant(nanoseconds: 0), policy: Policy(parameters), generator: SplitMix64(seed: 1))
+        var dialer = Dialer()
+        for _ in 0..<12 {
+            _ = dialer.beginDial(ConnectionID(number: 1), timeout: .seconds(1), at: context)
+            _ = dialer.backOff(reason: "connection refused", kind: .unreachable, at: &context)
+        }
+        #expect(dialer.deadline - context.now == .milliseconds(400))
+    }
+
+    @Test("Random pauses reach the end of their range, and not beyond")
+    func pauses() {
+        let fallbacks = [500_000_000, 500_000_001].map { Rules.fallbackDelay(.seconds(1), random: $0) }
+        #expect(fallbacks == [.milliseconds(1_500), .seconds(1)])
+        #expect(Rules.repairDelay(ttl: Nanoseconds(40), repairs: 0, random: 2) == Nanoseconds(1))
+    }
+}

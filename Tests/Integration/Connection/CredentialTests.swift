@@ -1,0 +1,152 @@
+import Redlock
+import RedlockCore
+import RedlockHost
+import RedlockIO
+import RedlockPlatform
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+
+/// Passwords that change while a client runs.
+@Suite("Credentials that change", .timeLimit(.minutes(3)))
+struct CredentialTests {
+    private struct Unexpected: Error {}
+
+    private static let ttl = Duration.seconds(600)
+
+    private static func write(_ password: String, to path: String) throws {
+        try ServerProcess.run(["sh", "-c", "printf '%s\\n' \"$1\" >\"$0\"", path, password], as: [])
+    }
+
+    private static func setPassword(_ password: String, on node: LocalNode) {
+        node.command("ACL", "SETUSER", "app", "on", "resetpass", ">\(password)", "~*", "&*", "+@all")
+    }
+
+    @Test("A lock outlives a change of the password and the end of its connection", arguments: [false, true])
+    func redis(byFile: Bool) async throws {
+        let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
+        let (node, file, vault) = (cluster.nodes[0], "\(folder.path)/password", Locked(""))
+        func change(to password: String) throws {
+            vault.withLock { $0 = password }
+            try Self.write(password, to: file)
+            Self.setPassword(password, on: node)
+        }
+        try change(to: "first")
+        let url = byFile ? "redis://app@127.0.0.1:\(node.port)?password-file=\(file)" : cluster.urls[0]
+        let (redlock, _) = try Redlock.observed([url]) { configuration in
+            if !byFile { configuration.credentials = { _ in .init(user: "app", password: vault.withLock { $0 }) } }
+        }
+        let lease = try await redlock.acquire("resource", ttl: Self.ttl)
+        try change(to: "second")
+        let other = RedisNode(server: node)
+        _ = other.occupy("other", for: Self.ttl)
+        let waiter = Task { try await redlock.acquire("other", ttl: Self.ttl, waitingUpTo: Self.ttl) }
+        try await eventually("a second connection signs in", within: .seconds(50)) {
+            other.subscribers(to: "other") == 1
+        }
+        waiter.cancel()
+        #expect(node.command("CLIENT", "KILL", "USER", "app") == .integer(2))
+        try await eventually("it is extended") { (try? await lease.extend()) != nil }
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    #if PostgreSQL || MySQL
+    @Test("A SQL server gets the new password with the next connection", arguments: SQLStore.allCases)
+    func sql(on store: SQLStore) async throws {
+        let server = try await store.start()
+        let password = Locked("secret")
+        let (redlock, _) = try Redlock.observed([server.url(user: "client")]) {
+            $0.credentials = { _ in .init(password: password.withLock { $0 }) }
+        }
+        let lease = try await redlock.acquire("resource", ttl: Self.ttl)
+        try server.administrate(
+            store(postgreSQL: "ALTER ROLE client PASSWORD 'new'", mariaDB: "ALTER USER client@'%' IDENTIFIED BY 'new'"))
+        password.withLock { $0 = "new" }
+        try await server.restart()
+        try await eventually("it is extended") { (try? await lease.extend()) != nil }
+        await lease.release()
+        await redlock.shutdown()
+    }
+    #endif
+
+    @Test("Without credentials from the closure, those of the URL count again, and no text shows a password")
+    func backToURL() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let wrong = Redlock.Configuration.Credentials(user: "nobody", password: "secret")
+        let answers = Locked([wrong])
+        let (redlock, events) = try Redlock.observed(cluster.urls) {
+            $0.credentials = { _ in answers.withLock { $0.popLast() } }
+        }
+        await events.nodesConnected(1)
+        await redlock.shutdown()
+        var text = "\(wrong) \(events.events)"
+        dump(wrong, to: &text)
+        #expect(text.contains("WRONGPASS") && !text.contains("secret"))
+    }
+
+    @Test("An open connection to Redis signs in again, and its answers stay in step")
+    func again() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let (address, user) = (try NodeAddress(cluster.urls[0]), Locked("default"))
+        Self.setPassword("secret", on: cluster.nodes[0])
+        try await onOwnThread {
+            let link = try BlockingLink {
+                RenewingLinks(
+                    StoreLinks.make(to: [address], loop: $0, identity: .anonymous),
+                    sources: [.closure { Secret(user: user.withLock { $0 }, password: "secret") }], loop: $0,
+                    interval: .milliseconds(20))
+            }
+            defer { link.end() }
+            func next() -> LinkEvent? { link.next(until: BootClock.nanoseconds + 60_000_000_000) }
+            guard case .connected = next() else { throw Unexpected() }
+            user.withLock { $0 = "app" }
+            var roundsLeft = 200
+            while roundsLeft > 0 {
+                link.send([Command(asking: .clock)])
+                guard case .answers(let answers) = next(), case .clock = answers[0] else { throw Unexpected() }
+                if String(describing: cluster.nodes[0].command("CLIENT", "LIST")).contains("user=app") {
+                    roundsLeft -= 1
+                }
+            }
+        }
+    }
+
+    @Test("A closure that throws fails the vote with its error, and a slow one is awaited by the next dial")
+    func failures() async throws {
+        struct Sealed: Error {}
+        let cluster = try await startCluster(nodes: 1)
+        let (failing, _) = try Redlock.observed(cluster.urls) { $0.credentials = { _ in throw Sealed() } }
+        let error = await #expect(throws: RedlockError.self) { try await failing.acquire("resource", ttl: Self.ttl) }
+        #expect(error?.votes.first?.detail == "no credentials: Sealed()")
+        await failing.shutdown()
+
+        let (gate, opener) = AsyncStream<Void>.makeStream()
+        let calls = Locked(0)
+        let (slow, events) = try Redlock.observed(cluster.urls) {
+            $0.connectTimeout = .milliseconds(200)
+            $0.credentials = { _ in
+                calls.withLock { $0 += 1 }
+                for await _ in gate {}
+                return nil
+            }
+        }
+        await events.wait { $0.reason.contains("waiting for its credentials") }
+        #expect(calls.withLock { $0 } == 1)
+        opener.finish()
+        await events.nodesConnected(1)
+        await slow.shutdown()
+    }
+
+    @Test(
+        "A password-file that cannot be used is an error that does not show its path",
+        arguments: [("/nowhere/secret", "cannot be opened"), ("/tmp", "regular file"), ("/bin/sh", "UTF-8 text")])
+    func badFile(path: String, words: String) {
+        let error = #expect(throws: RedlockError.self) {
+            try Redlock(nodes: ["redis://127.0.0.1:1?password-file=\(path)"])
+        }
+        #expect(error?.message.contains(words) == true && error?.message.contains(path) == false)
+    }
+}

@@ -1,0 +1,64 @@
+import Redlock
+import RedlockHost
+import RedlockPlatform
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+
+@Suite("A minimum hold")
+struct MinimumHoldTests {
+
+    @Test("The release leaves the rest of the minimum hold, which keeps other clients out", arguments: Store.links)
+    func minimumHold(store: Store) async throws {
+        let nodes = try await startNodes(3, on: store)
+        let (one, other) = (try nodes.client(), try nodes.client())
+        try await one.withLock(
+            "job", .exclusive(holdingAtLeast: .seconds(600)), ttl: .seconds(5), waitingUpTo: .seconds(60)
+        ) { _ in
+        }
+        // The release is over when a quorum has confirmed it.
+        #expect(nodes.count { $0.lifetime(of: "job") > .seconds(300) } >= 2)
+        #expect(nodes.allSatisfy { $0.lifetime(of: "job") < .seconds(620) })
+        for redlock in [one, other] {
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.withLock("job", ttl: .seconds(5)) { _ in }
+            }
+            #expect(error?.code == .heldByAnother)
+        }
+        // A hold that was longer than the minimum leaves nothing.
+        try await one.withLock("other", .exclusive(holdingAtLeast: .zero), ttl: .seconds(5)) { _ in }
+        #expect(nodes.values(of: "other").count { $0 == nil } >= 2)
+        await one.shutdown()
+        await other.shutdown()
+    }
+
+    @Test("A minimum hold that is over lets a waiting client in", arguments: Store.all)
+    func minimumHoldEnds(store: Store) async throws {
+        let nodes = try await startNodes(3, on: store)
+        let (one, other) = (try nodes.client(), try nodes.client())
+        try await one.withLock(
+            "job", .exclusive(holdingAtLeast: .milliseconds(600)), ttl: .seconds(5), waitingUpTo: .seconds(60)
+        ) { _ in }
+        try await other.withLock("job", ttl: .seconds(5), waitingUpTo: .seconds(60)) { _ in }
+        await one.shutdown()
+        await other.shutdown()
+    }
+
+    @Test("Arguments out of their range are refused")
+    func ranges() async throws {
+        let redlock = try Redlock(nodes: ["redis://127.0.0.1:1"])
+        for body in [
+            { _ = try await redlock.once("a", run: ScheduledRun(""), ttl: .seconds(5)) { _ in } },
+            {
+                _ = try await redlock.once("a", run: ScheduledRun("b"), ttl: .seconds(5), rememberedFor: .zero) { _ in }
+            },
+            { try await redlock.withLock("a", .exclusive(holdingAtLeast: .seconds(-1)), ttl: .seconds(5)) { _ in } },
+        ] as [@Sendable () async throws -> Void] {
+            let error = await #expect(throws: RedlockError.self) { try await body() }
+            #expect(error?.code == .invalidArgument)
+        }
+        await redlock.shutdown()
+    }
+}

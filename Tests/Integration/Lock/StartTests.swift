@@ -1,0 +1,105 @@
+import Redlock
+import RedlockHost
+import RedlockPlatform
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+
+/// Processes that are stopped after the grant, before they start the work that needs the lock.
+@Suite("Start under the lock")
+struct StartTests {
+
+    /// Waits until the process is stopped and its keys have expired.
+    private func awaitLapse(_ process: ChildProcess, _ cluster: LocalCluster) async throws {
+        try await eventually("it stands still") { state(of: process) == "T" }
+        try await eventually("the keys are gone") { !cluster.hasKey("resource") }
+    }
+
+    private func state(of process: ChildProcess) -> String? {
+        Folder.text(of: "/proc/\(process.id)/stat")?.split(separator: ")").last?.split(separator: " ").first.map(
+            String.init)
+    }
+
+    /// Waits until the process was refused and waits for a release.
+    private func awaitWait(_ cluster: LocalCluster) async throws {
+        try await eventually("it waits for the lock") {
+            cluster.nodes[0].command("PUBSUB", "NUMSUB", "redlock:resource")
+                == .array([.string("redlock:resource"), .integer(1)])
+        }
+    }
+
+    @Test("A body does not start after a pause that outlasts the lease; its task waits for the lock again")
+    func body() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        let nodes = cluster.urls.joined(separator: ",")
+        let worker = try Conversation([Programs.worker, "stop", nodes, "resource", "3000", "60000"])
+        try await awaitLapse(worker.process, cluster)
+        let redlock = try Redlock.forTest(cluster.urls)
+        let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .seconds(60))
+        worker.process.signal(SIGCONT)
+        try await awaitWait(cluster)
+        await lease.release()
+        await worker.expect("held")
+        worker.write("end")
+        // The task got a new lease, which is valid.
+        await worker.expect("returned")
+        _ = await worker.finish()
+        await redlock.shutdown()
+    }
+
+    @Test("If no time is left after such a pause, the error is expired and names the pause")
+    func noTimeLeft() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        let nodes = cluster.urls.joined(separator: ",")
+        let worker = try Conversation([Programs.worker, "stop", nodes, "resource", "3000", "0"])
+        try await awaitLapse(worker.process, cluster)
+        worker.process.signal(SIGCONT)
+        let end = try #require(await worker.readLine())
+        #expect(end.contains("before its holder could begin"), "\(end)")
+        #expect(end.contains("this process did not run for at least"), "\(end)")
+        try await eventually("no key is left") { !cluster.hasKey("resource") }
+        _ = await worker.finish()
+    }
+
+    @Test("A command does not start after a pause that outlasts the lock", .enabled(if: !Sanitizer.isActive))
+    func command() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        let nodes = cluster.urls.flatMap { ["--node", $0] }
+        // A separate thread writes the line. If the command was faster, that is another case, so try again.
+        let shim = try await Programs.shim("stop")
+        for _ in 1...100 {
+            let program = try Conversation(
+                preloading(shim) + ["REDLOCK_STOP_BEFORE=\"acquired\""] + CLI.words(["run"])
+                    + ["--json", "--ttl", "2s", "--wait", "60s"] + nodes + [
+                        "resource", "--", "sh", "-c", "echo body; exec cat",
+                    ])
+            try await eventually("it stands still") { state(of: program.process) == "T" }
+            let id = program.process.id
+            func hasCommand() -> Bool { Folder.text(of: "/proc/\(id)/task/\(id)/children")?.isEmpty == false }
+            if hasCommand() {
+                program.process.signal(SIGCONT)
+                _ = await program.finish()
+                continue
+            }
+            try await awaitLapse(program.process, cluster)
+            let redlock = try Redlock.forTest(cluster.urls)
+            let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .seconds(60))
+            program.process.signal(SIGCONT)
+            try await eventually("it waits, or was stopped between its check and the start") {
+                hasCommand() || hasEnded(id) || RedisNode(server: cluster.nodes[0]).subscribers(to: "resource") == 1
+            }
+            let wasPastItsCheck = hasCommand() || hasEnded(id)
+            await lease.release()
+            await redlock.shutdown()
+            let outcome = await program.finish()
+            if wasPastItsCheck { continue }
+            #expect(outcome.status == .exited(0))
+            #expect(outcome.lines.count { $0 == "body" } == 1, "\(outcome.lines)")
+            #expect(outcome.lines.count { $0.contains("\"event\":\"acquired\"") } == 2, "\(outcome.lines)")
+            return
+        }
+        Issue.record("the command started in every try, before the pause or after it")
+    }
+}

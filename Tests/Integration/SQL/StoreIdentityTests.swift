@@ -1,0 +1,299 @@
+#if PostgreSQL || MySQL || Etcd
+import RedlockHost
+import RedlockServers
+import Redlock
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+
+/// What administrators do to databases, and that none of it makes two holders.
+@Suite("A database that is not what it was", .timeLimit(.minutes(4)))
+struct StoreIdentityTests {
+    @Test(
+        "A store that was declared empty grants at once, and a restart delays nobody and ends no lock",
+        arguments: OtherStore.all)
+    func restart(on store: OtherStore) async throws {
+        let server = try await store.start().declaredEmpty()
+        let (redlock, events) = try Redlock.withQuarantine([server.url])
+        let lease = try await redlock.acquire("held", ttl: .seconds(600))
+        try await server.restart()
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+        try await eventually("it is extended") { (try? await lease.extend()) != nil }
+        #expect(!events.events.contains { $0.kind == .nodeQuarantined })
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("`init` declares no store empty beside a node that is in use", arguments: OtherStore.all)
+    func besideUsedNode(on store: OtherStore) async throws {
+        let used = try await startDeclaredCluster(nodes: 1)
+        let server = try await store.start()
+        try await used.expect("$R init --node '\(used.urls[0])' --node '\(server.url)'", exits: 69, saying: "in use")
+        #expect(try await Redlock.firstAnswer(of: server.url).hasPrefix("quarantined"))
+    }
+
+    @Test(
+        "A store without a record is quarantined, and `init` is too late once it is in use", arguments: OtherStore.all)
+    func withoutRecord(on store: OtherStore) async throws {
+        let server = try await store.start()
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("it is new, or has restarted without its data"))
+        let run = try await Programs.run([
+            Programs.redlock, "acquire", "--node-timeout", "10s", "--node", server.url, "r",
+        ])
+        #expect(run.status == .exited(0), "the default quarantine ends: \(run.lines)")
+        _ = try await CLI.run(["init", "--node", server.url])
+        #expect(try await Redlock.firstAnswer(of: server.url).hasPrefix("quarantined"))
+    }
+
+    /// Slow: each store starts three times.
+    @Test(
+        "After a restore and the documented command, the holder reclaims its lock and others wait",
+        arguments: OtherStore.all)
+    func restoredDisk(on store: OtherStore) async throws {
+        let server = try await store.start()
+        server.kill()
+        try server.backUp()
+        try await server.start()
+        // The backup lacks this record, so the holder notices the restore even if it renews before the command.
+        try await server.declaredEmpty()
+        let (redlock, events) = try Redlock.withQuarantine([server.url])
+        let lease = try await redlock.acquire("held", ttl: .seconds(600))
+        server.kill()
+        try server.restore()
+        try await server.start()
+        try server.declareRestored()
+        await events.wait(for: .renewed)
+        #expect(server.value(of: "held") != nil && lease.isValid)
+        let answer = try await Redlock.firstAnswer(of: server.url)
+        #expect(answer.contains(restored))
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("An administrator can make every client quarantine a server", arguments: OtherStore.all)
+    func byHand(on store: OtherStore) async throws {
+        let server = try await store.start().declaredEmpty()
+        let (redlock, events) = try Redlock.withQuarantine([server.url])
+        #expect(await redlock.answer() == "granted")
+        try server.declareRestored()
+        #expect(try await Redlock.firstAnswer(of: server.url).contains(restored))
+        try await eventually("the connected client looks") { await redlock.answer().contains(restored) }
+        #expect(events.events.contains { $0.kind == .nodeQuarantined })
+        await redlock.shutdown()
+    }
+
+    @Test("A look at a server does not begin its bar", arguments: OtherStore.all)
+    func readOnlyClients(on store: OtherStore) async throws {
+        let server = try await store.start()
+        try server.declareRestored()
+        func look(_ words: String...) async throws -> String {
+            try await CLI.run(words + ["--timeout", "20s", "--node", server.url]).lines
+                .joined()
+        }
+        #expect(try await look("status", "resource").contains("is free"))
+        for _ in 1...2 { #expect(try await look("doctor", "--quarantine", "1h").contains("after the first client")) }
+        #expect(try await Redlock.firstAnswer(of: server.url).contains(restored))
+        #expect(try await !look("doctor", "--quarantine", "1h").contains("after the first client"))
+    }
+}
+
+#if PostgreSQL || MySQL
+@Suite("A SQL server that is not what it was", .timeLimit(.minutes(4)))
+struct SQLIdentityTests {
+    @Test("An application's DATABASE_URL can be pasted", arguments: SQLStore.allCases)
+    func pasted(on store: SQLStore) async throws {
+        let server = try await store.start().declaredEmpty()
+        let options = store(
+            postgreSQL: [
+                "sslmode=disable&connect_timeout=10&pool_max_conns=5",
+                "sslmode=prefer&channel_binding=prefer&application_name=shop",
+            ],
+            mariaDB: ["ssl-mode=DISABLED&charset=utf8mb4"])
+        for options in options {
+            #expect(
+                try await Redlock.firstAnswer(of: "\(server.url.replacing("://", with: "+driver://"))?\(options)")
+                    == "granted")
+        }
+        let strict = store(postgreSQL: "channel_binding=require", mariaDB: "sslmode=verify-full")
+        #expect(try await Redlock.firstAnswer(of: "\(server.url)?\(strict)").hasPrefix("unreachable"))
+    }
+
+    #if MySQL
+    @Test("A held lock is refused although the table changes its row at each attempt")
+    func versions() async throws {
+        let server = try await MySQLServer.start(.mariaDB).declaredEmpty()
+        try server.administrate("ALTER TABLE redlock ADD SYSTEM VERSIONING")
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+        let holder = try Redlock.forTest([server.url])
+        let lease = try await holder.acquire("resource", ttl: .seconds(60))
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("held"))
+        await lease.release()
+        await holder.shutdown()
+    }
+
+    @Test("Settings for results have no effect, and read-only transactions are named")
+    func settings() async throws {
+        let server = try await MySQLServer.start(.mariaDB).declaredEmpty()
+        try server.administrate("SET GLOBAL sql_select_limit = 0, GLOBAL group_concat_max_len = 4")
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+        try server.administrate("SET GLOBAL tx_read_only = 1")
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("transaction_read_only"))
+    }
+
+    /// Slow: each case has two servers.
+    @Test(
+        "An ordinary user gets locks after a failover and its quarantine, also while the server has a source",
+        arguments: [MySQLServer.Product.mariaDB, .mySQL].filter(\.isInstalled))
+    func writableReplica(of product: MySQLServer.Product) async throws {
+        let primary = try await MySQLServer.start(product, settings: ["--log-bin"]).declaredEmpty()
+        #expect(try await Redlock.firstAnswer(of: primary.url, quarantine: .seconds(1)) == "granted")
+        let replica = try await primary.standby()
+        #expect(try await Redlock.firstAnswer(of: replica.url).contains("it is a replica"))
+        let forgetting = [Programs.redlock, "admin", "forget-counters", "--older-than", "1h", "--node", replica.url]
+        #expect(try await Programs.run(forgetting).lines.joined().contains("it is a replica"))
+        primary.kill()
+        try replica.administrate("SET GLOBAL read_only = 0")
+        #expect(try await Redlock.firstAnswer(of: replica.url, quarantine: .seconds(5)).contains(replaced))
+        try await eventually("the quarantine ends") {
+            try await Redlock.firstAnswer(of: replica.url, quarantine: .seconds(1)) == "granted"
+        }
+    }
+    #endif
+}
+#endif
+
+#if PostgreSQL
+@Suite("Roles, schemas and copies of PostgreSQL", .timeLimit(.minutes(4)))
+struct PostgreSQLIdentityTests {
+    private static let ttl = Duration.seconds(60)
+
+    @Test("A standby that never had a connection to its primary is quarantined after its promotion")
+    func archive() async throws {
+        let primary = try await PostgreSQLServer.start()
+        #expect(try await CLI.run(["init", "--node", primary.url]).status == .exited(0))
+        let standby = try await onOwnThread { try primary.startedStandby(isStreaming: false) }
+        try standby.promote()
+        #expect(try await Redlock.firstAnswer(of: standby.url).contains(replaced))
+    }
+
+    @Test("A table that a subscription writes gives no locks")
+    func subscriber() async throws {
+        let primary = try await PostgreSQLServer.start(settings: ["-c", "wal_level=logical"])
+        let copy = try await PostgreSQLServer.start()
+        try primary.administrate("CREATE PUBLICATION everything FOR ALL TABLES")
+        try copy.administrate(
+            "CREATE SUBSCRIPTION feed CONNECTION '\(primary.url(user: "admin:secret"))' PUBLICATION everything WITH (copy_data = false)"
+        )
+        #expect(try await Redlock.firstAnswer(of: copy.url).contains("it is a replica"))
+    }
+
+    @Test("A server that refuses the functions for the WAL gives locks")
+    func withoutWAL() async throws {
+        let server = try await PostgreSQLServer.start()
+        try server.administrate("ALTER FUNCTION pg_catalog.pg_current_wal_lsn RENAME TO refused")
+        try await server.declaredEmpty()
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+    }
+
+    @Test("A table with partitions gives no locks")
+    func partitions() async throws {
+        let server = try await PostgreSQLServer.start()
+        try server.administrate("CREATE UNLOGGED TABLE part () INHERITS (redlock)")
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("has partitions"))
+    }
+
+    @Test("A table that is restored from a dump is quarantined, also by a client that is connected")
+    func dump() async throws {
+        let server = try await PostgreSQLServer.start().declaredEmpty()
+        let (redlock, _) = try Redlock.withQuarantine([server.url])
+        #expect(await redlock.answer() == "granted")
+        try server.administrate(
+            """
+            CREATE TABLE restored (LIKE redlock INCLUDING ALL); INSERT INTO restored TABLE redlock; DROP TABLE redlock;
+            ALTER TABLE restored RENAME TO redlock; GRANT ALL ON redlock TO client
+            """)
+        #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
+        try await eventually("the client finds the new table") { await redlock.answer().contains(replaced) }
+        await redlock.shutdown()
+    }
+
+    @Test("A lock survives a crash although the role of its holder does not wait for the disk")
+    func asynchronousRole() async throws {
+        let server = try await PostgreSQLServer.start(settings: [
+            "-c", "wal_writer_delay=10s", "-c", "bgwriter_delay=10s",
+        ])
+        try server.administrate("ALTER ROLE client SET synchronous_commit = off")
+        let redlock = try Redlock.forTest([server.url])
+        let lease = try await redlock.acquire("resource", ttl: Self.ttl)
+        try await server.restart()
+        #expect(server.value(of: "resource") != nil)
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("A reset of the statistics changes nothing")
+    func statistics() async throws {
+        let server = try await PostgreSQLServer.start()
+        func identity() async throws -> String? {
+            let doctor = try await CLI.run([
+                "doctor", "--json", "--timeout", "20s", "--node", server.url,
+            ])
+            return doctor.lines.joined().split(separator: ",").first { $0.contains("run_id") }.map { String($0) }
+        }
+        let before = try #require(try await identity())
+        try server.administrate("SELECT pg_stat_reset_shared('bgwriter')")
+        #expect(try await identity() == before)
+    }
+}
+#endif
+
+#if Etcd
+@Suite("An etcd cluster that is not what it was", .timeLimit(.minutes(4)))
+struct EtcdIdentityTests {
+    @Test("Two members in two URLs have one vote, and two clusters in one URL have none")
+    func members() async throws {
+        let members = try await onOwnThread { try EtcdServer.startedMembers(2) }
+        let (redlock, events) = try Redlock.observed(members.map(\.url))
+        await events.nodesConnected(2)
+        #expect(await redlock.health.voting == 1)
+        await redlock.shutdown()
+        let other = try await EtcdServer.start()
+        let (mixed, news) = try Redlock.observed(["\(members[0].url),\(other.name)"])
+        await news.wait { $0.reason.contains("different clusters") }
+        await mixed.shutdown()
+    }
+
+    /// Slow: the members elect leaders.
+    @Test("A lock outlives each member of its cluster that hangs")
+    func hungMember() async throws {
+        let members = try await onOwnThread { try EtcdServer.startedMembers(3) }
+        try await members[0].declaredEmpty()
+        let url = "etcd://" + members.map(\.name).joined(separator: ",")
+        let (redlock, events) = try Redlock.observed([url]) { $0.nodeTimeout = .milliseconds(250) }
+        let lease = try await redlock.acquire("held", ttl: .seconds(600), waitingUpTo: .seconds(60))
+        for member in members {
+            member.pause()
+            try await eventually("it is extended") { (try? await lease.extend()) != nil }
+            try await eventually("a new client gets a lock") {
+                members.first { $0 !== member }?.delete("resource")
+                return try await Redlock.firstAnswer(of: url) == "granted"
+            }
+            member.resume()
+        }
+        #expect(!events.events.contains { $0.reason.contains("silence timeout") }, "it left within the node timeout")
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("redlock doctor reports a database that is full")
+    func full() async throws {
+        let server = try await EtcdServer.start().declaredEmpty()
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+        server.refuse(.outOfMemory)
+        let doctor = try await CLI.run(["doctor", "--timeout", "20s", "--node", server.url])
+        #expect(doctor.status == .exited(69) && doctor.lines.joined().contains("NOSPACE"), "\(doctor.lines)")
+    }
+}
+#endif
+#endif

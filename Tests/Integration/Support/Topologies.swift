@@ -1,0 +1,48 @@
+import Redlock
+import RedlockAdmin
+import RedlockRedis
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+extension LocalShards {
+    static func start(shards: Int = 3, hasReplicas: Bool = false, nodeTimeout: Int = 600_000) async throws
+        -> LocalShards
+    {
+        try await onOwnThread { try LocalShards(shards: shards, hasReplicas: hasReplicas, nodeTimeout: nodeTimeout) }
+    }
+
+    /// Runs a line of bash with one member in REDLOCK_NODES.
+    @discardableResult
+    func expect(
+        _ script: String, exits code: Int32 = 0, saying parts: String...,
+        sourceLocation: SourceLocation = #_sourceLocation
+    )
+        async throws -> [String]
+    {
+        try await servers.start("REDLOCK_NODES=\(url); \(script)").expect(
+            exit: code, parts, sourceLocation: sourceLocation)
+    }
+
+    /// Declares the cluster empty for clients with the quarantine on.
+    func declareEmpty(partitions: Int = 1) async throws { try await expect("$R init --partitions \(partitions)") }
+}
+
+extension LocalSentinels {
+    static func start(downAfter: Int = 600_000) async throws -> LocalSentinels {
+        let set = try await onOwnThread { try LocalSentinels(downAfter: downAfter) }
+        set.servers.nodes[0].declareEmpty()
+        return set
+    }
+
+    /// Runs a line of bash with the Sentinels in REDLOCK_NODES.
+    func expect(
+        _ script: String, exits code: Int32 = 0, saying parts: String...,
+        sourceLocation: SourceLocation = #_sourceLocation
+    )
+        async throws
+    {
+        try await servers.start("REDLOCK_NODES=\(url); \(script)").expect(
+            exit: code, parts, sourceLocation: sourceLocation)
+    }
+}

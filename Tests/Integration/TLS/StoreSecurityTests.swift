@@ -1,0 +1,96 @@
+#if PostgreSQL || MySQL || Etcd
+import Redlock
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+
+/// TLSTests has the same for Redis, and URLSecurityTests shows that each option's other spellings mean the same.
+@Suite("A security option of a URL is honoured or refused", .timeLimit(.minutes(5)))
+struct StoreSecurityTests {
+    private let folder: TemporaryFolder
+    private let authority: String
+    private let pair: LocalCertificates.Pair
+    /// A certificate that has signed nothing.
+    private let stranger: String
+
+    init() throws {
+        folder = try TemporaryFolder()
+        let certificates = try LocalCertificates(in: folder.path)
+        authority = certificates.authority
+        pair = try certificates.make("server", for: "IP:127.0.0.1")
+        stranger = try certificates.make("stranger").certificate
+        try ServerProcess.handOver(folder.path)
+    }
+
+    private func expect(_ url: String, accepts good: [String] = [], refuses bad: [String] = []) async throws {
+        for options in good + bad {
+            let redlock = try? Redlock.forTest(["\(url)?\(options)"])
+            let answer = await redlock?.answer()
+            await redlock?.shutdown()
+            #expect((answer == "granted") == good.contains(options), "\(url)?\(options): \(answer ?? "invalid URL")")
+        }
+    }
+
+    @Test("No option that needs TLS connects to a server without it", arguments: OtherStore.all)
+    func plainServer(of store: OtherStore) async throws {
+        let server = try await store.startWithoutTLS()
+        let optional = server.url.hasPrefix("etcd") ? [] : ["ssl-mode=PREFERRED", "sslmode=allow"]
+        try await expect(
+            server.url, accepts: ["ssl=false"] + optional,
+            refuses: [
+                "ssl=true", "sslmode=require", "sslmode=verify-ca", "sslmode=verify-full", "ca=\(authority)", "name=db",
+                "cert=\(pair.certificate)&key=\(pair.key)", "accept-any-certificate=unsafe", "ssl_cert_reqs=required",
+                "ssl_check_hostname=true", "channel_binding=require", "gssencmode=require", "require_auth=gss",
+                "sslnegotiation=direct", "sslcrl=\(stranger)", "ssl_min_protocol_version=TLSv1.3",
+            ])
+        withExtendedLifetime(server) {}
+    }
+
+    @Test(
+        "The authority and the name of a certificate are verified, unless the URL says otherwise",
+        arguments: OtherStore.all)
+    func verification(on store: OtherStore) async throws {
+        let server = try await store.start(certificate: pair.certificate, key: pair.key)
+        let trusted = "ca=\(authority)"
+        try await expect(
+            server.url, accepts: [trusted, "accept-any-certificate=unsafe", "ssl=true&ssl_cert_reqs=none"],
+            refuses: [
+                "ssl=true", "ssl_cert_reqs=required", "sslmode=verify-ca", "ca=\(stranger)", "ca=/nowhere",
+                "\(trusted)&sslcrl=/nowhere", "sslmode=require&cert=/nowhere&key=/nowhere",
+                "sslmode=require&ca=\(stranger)", "sslmode=require&ca=/nowhere", "\(trusted)&name=other",
+                "\(trusted)&ssl_min_protocol_version=TLSv9",
+            ])
+        try await expect(
+            server.url.replacing("127.0.0.1", with: "localhost"),
+            refuses: [
+                trusted, "\(trusted)&sslmode=verify-full", "\(trusted)&sslmode=verify-ca&ssl=verify-full",
+                "\(trusted)&sslmode=verify-ca&ssl_check_hostname=true",
+            ])
+        withExtendedLifetime(server) {}
+    }
+
+    #if PostgreSQL || MySQL
+    @Test("A mode that prefers TLS uses it if the server offers it", arguments: SQLStore.allCases)
+    func preferred(on store: SQLStore) async throws {
+        let started = try await OtherStore.sql(store).start(certificate: pair.certificate, key: pair.key)
+        let server = try #require(started as? any SQLTestServer)
+        try server.administrate(store(postgreSQL: "SELECT 1", mariaDB: "ALTER USER client REQUIRE SSL"))
+        for (mode, isEncrypted) in [("DISABLED", false), ("PREFERRED", true)] {
+            let redlock = try Redlock.forTest(["\(server.url)?ssl-mode=\(mode)"])
+            let isGranted = await redlock.answer() == "granted"
+            // PostgreSQL shows whether a session is encrypted. On the others, this user has no other sessions.
+            let sessions = try server.administrate(
+                store(
+                    postgreSQL:
+                        "SELECT count(*) FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE ssl AND usename = 'client'",
+                    mariaDB: "SELECT 1"))
+            #expect((isGranted && sessions != "0") == isEncrypted, "\(mode)")
+            await redlock.shutdown()
+        }
+        try await expect(server.url, accepts: ["sslmode=require"])
+    }
+    #endif
+}
+#endif

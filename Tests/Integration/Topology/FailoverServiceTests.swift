@@ -1,0 +1,100 @@
+import Redlock
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+
+@Suite("A service through restarts and failovers", .timeLimit(.minutes(5)))
+struct FailoverServiceTests {
+    @Test("Requests that do not wait for a holder are granted after a restart or a flush", arguments: [false, true])
+    func noFailedRequest(isFlush: Bool) async throws {
+        let cluster = try await startDeclaredCluster(nodes: 1, persistence: .none)
+        let (redlock, events) = try Redlock.observed(cluster.urls) {
+            $0.quarantine = .automatic
+            $0.waitsForReconnect = true
+        }
+        try await redlock.withLock("before") { _ in }
+        if isFlush { cluster.nodes[0].command("FLUSHALL") } else { cluster.nodes[0].kill() }
+        try await withThrowingDiscardingTaskGroup { group in
+            for index in 1...20 {
+                group.addTask {
+                    try await redlock.withLock("item:\(index)") { _ in
+                        #expect(events.events.contains { $0.kind == .nodeQuarantineEnded })
+                    }
+                }
+            }
+            if !isFlush { try await onOwnThread { try cluster.nodes[0].start() } }
+            await events.wait(for: .nodeQuarantined)
+            #expect(await redlock.health.hasQuorum)
+        }
+        await redlock.shutdown()
+    }
+
+    @Test("A release that the server has lost is repeated, so that its name is free after the quarantine")
+    func lostRelease() async throws {
+        let cluster = try await startDeclaredCluster(nodes: 1, persistence: .none)
+        let (redlock, _) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
+        try await redlock.withLock("hot", ttl: .seconds(3_600)) { _ in _ = cluster.nodes[0].command("SAVE") }
+        try await RedisNode(server: cluster.nodes[0]).restart()
+        try await redlock.withLock("hot") { _ in }
+        await redlock.shutdown()
+    }
+
+    @Test("A holder keeps its lock on a server that refuses writes for longer than the quarantine after a loss")
+    func refusedWrites() async throws {
+        let cluster = try await startDeclaredCluster(nodes: 1)
+        let (redlock, events) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
+        try await redlock.withLock("job", ttl: .seconds(30)) { _ in
+            cluster.nodes[0].command("FLUSHALL")
+            cluster.nodes[0].command("CONFIG", "SET", "min-replicas-to-write", "1")
+            await events.wait(for: .nodeQuarantined)
+            try await Task.sleep(for: .seconds(4))
+            cluster.nodes[0].command("CONFIG", "SET", "min-replicas-to-write", "0")
+            await events.wait(for: .nodeQuarantineEnded)
+        }
+        await redlock.shutdown()
+    }
+
+    @Test("An idle client sits out a whole quarantine once such a server accepts writes")
+    func idleWhileWritesAreRefused() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        cluster.nodes[0].command("CONFIG", "SET", "min-replicas-to-write", "1")
+        let (redlock, events) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
+        await events.wait(for: .nodeQuarantineEnded)
+        let start = ContinuousClock.now
+        cluster.nodes[0].command("CONFIG", "SET", "min-replicas-to-write", "0")
+        try await redlock.withLock("job", waitingUpTo: .seconds(30)) { _ in #expect(.now - start >= .seconds(3)) }
+        await redlock.shutdown()
+    }
+
+    @Test("A holder on a server without replicas needs no new connection")
+    func noNewConnections() async throws {
+        let cluster = try await startDeclaredCluster(nodes: 1)
+        let (redlock, events) = try Redlock.withQuarantine(cluster.urls)
+        try await redlock.withLock("job", ttl: .seconds(12)) { _ in
+            cluster.nodes[0].command("CONFIG", "SET", "maxclients", "1")
+            await events.wait { $0.kind == .renewed || $0.kind == .renewalFailed }
+        }
+        #expect(!events.events.contains { $0.kind == .nodeDisconnected })
+        await redlock.shutdown()
+    }
+
+    @Test("The doctor's advice begins the quarantine of a node that no client has seen since its restart")
+    func unnoticedRestart() async throws {
+        let cluster = try await startDeclaredCluster(nodes: 3)
+        try await RedisNode(server: cluster.nodes[0]).restart()
+        let doctor = "$R doctor --timeout 30s || true"
+        try await cluster.expect(doctor, saying: "redlock run any -- true")
+        try await cluster.expect("$R run --node-timeout 10s any -- true")
+        try await cluster.expect(doctor, saying: "ends by itself")
+    }
+
+    @Test("A job sits out the quarantine of a new server, and a long lock does not lengthen the next one")
+    func longLock() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect("$R acquire --ttl 30m -n deploy", saying: "it is new", ".1800000.")
+        try await RedisNode(server: cluster.nodes[0]).restart()
+        try await cluster.start("exec $R run -n other -- true").skip(to: "a flush; 3")
+    }
+}

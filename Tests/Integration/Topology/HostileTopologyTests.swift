@@ -1,0 +1,70 @@
+import Redlock
+import RedlockHost
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+
+@Suite("Servers that lie about the topology, and proxies", .timeLimit(.minutes(3)))
+struct HostileTopologyTests {
+    @Test(
+        "A reply that is malformed, too large or leads in a circle is an error",
+        arguments: ["redis+cluster://HOST", "redis+sentinel://HOST/main", "redis://HOST"],
+        [
+            HostileServer.Behaviour.sends("*1\r\n*3\r\n:0\r\n:16383\r\n:1\r\n"), .sends("*100000\r\n"), .floods,
+            .sends(String(repeating: "*1\r\n$1\r\na\r\n", count: 5)),
+            .answers(error: "MOVED 1 :0"), .redirects(to: "MOVED"), .redirects(to: "ASK"),
+        ])
+    func hostile(form: String, behaviour: HostileServer.Behaviour) async throws {
+        let server = try HostileServer(behaviour)
+        let (redlock, _) = try Redlock.observed([form.replacing("HOST", with: "127.0.0.1:\(server.port)")]) {
+            ($0.nodeTimeout, $0.connectTimeout) = (.seconds(1), .seconds(1))
+        }
+        let start = ContinuousClock.now
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("r", ttl: .seconds(9), waitingUpTo: .seconds(1), autoRenew: false)
+        }
+        await redlock.shutdown()
+        #expect([.unavailable, .accessDenied].contains(error?.code))
+        #expect(Double(server.connections.count) < 60 * (start.duration(to: .now) / .seconds(1) + 1))
+    }
+
+    @Test("A proxy that closes the connection at INFO is named")
+    func twemproxy() async throws {
+        let (proxy, shell) = (try HostileServer(.closesAtInfo), try await startCluster(nodes: 1))
+        try await shell.expect("$RUN --node \(proxy.url) -n r -- true", exits: 69, saying: "twemproxy")
+        try await shell.expect("$R doctor --timeout 60s --node \(proxy.url)", exits: 69, saying: "twemproxy")
+    }
+
+    @Test("Every script touches only the keys that it declares")
+    func declaredKeys() async throws {
+        let server = try await startCluster(nodes: 1)
+        let monitor = try Conversation(["redis-cli", "-p", "\(server.nodes[0].port)", "monitor"])
+        await monitor.skip(to: "OK")
+        try await server.expect(
+            """
+            for kind in '' --shared '--permits 2' --fencing '--fencing s' '--at-least 10ms' '--once 2030-01-01T03:00'; do
+                $RUN --ttl 3s $kind r -- sleep 1.1 & $RUN --ttl 3s $kind r -- $R status $LOOK r; wait
+            done 2>&1; $R admin forget-counters --older-than 1h
+            """)
+        let redlock = try Redlock.forTest(server.urls)
+        await withTaskGroup { group in
+            for index in 0..<64 { group.addTask { try? await redlock.withLock("r\(index)") { try await $0.extend() } } }
+        }
+        await redlock.shutdown()
+        server.nodes[0].command("ECHO", "end")
+        var (declared, touched): ([Substring], Int) = ([], 0)
+        while let line = await monitor.readLine(), !line.contains("ECHO") {
+            let words = line.dropLast().split(separator: "\" \"")
+            if !line.contains(" lua] ") {
+                declared = words[0].contains("EVAL") ? Array(words[3..<3 + (Int(words[2]) ?? 0)]) : []
+            } else if !["time", "publish"].contains(where: words[0].lowercased().hasSuffix) {
+                #expect(declared.contains(words[1]), "\(line)")
+                touched += 1
+            }
+        }
+        #expect(touched > 100)
+        monitor.process.signal(15)
+    }
+}

@@ -1,0 +1,180 @@
+import RedlockCore
+import RedlockIO
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+@testable import RedlockRedis
+
+@Suite("Whom a client asks for the primary, and whom it believes", .timeLimit(.minutes(2)))
+struct LookupTests {
+    /// Members are asked in random order, and answer in any order.
+    private static let repetitions = 20
+
+    private func withClient(_ body: (KnownServers, EventLoop) async throws -> Void) async throws {
+        try await EventLoop.withLoop { loop in
+            let known = KnownServers(loop: loop)
+            try await body(known, loop)
+            try await loop.evaluate { known.close() }
+        }
+    }
+
+    private func find(by lookup: any Lookup, on loop: EventLoop) async throws -> Servers {
+        var result: Result<Servers, LinkFailure>?
+        try await loop.evaluate { lookup.start { result = $0 } }
+        try await eventually("the lookup ends") { try await loop.evaluate { result != nil } }
+        try await loop.evaluate { lookup.close() }
+        return try #require(result).get()
+    }
+
+    private func hosts(of servers: [HostileServer]) -> String {
+        servers.map(\.endpoint.description).joined(separator: ",")
+    }
+}
+
+// MARK: - Cluster
+
+extension LookupTests {
+    private func member() throws -> HostileServer { try HostileServer(.redirects(to: "MOVED")) }
+
+    private func clusterLookup(at named: [HostileServer], others: [HostileServer] = [], known: KnownServers) throws
+        -> ClusterLookup
+    {
+        known.members = others.map { SlotMap.Member(endpoint: $0.endpoint, hostName: nil) }
+        return ClusterLookup(of: KeySpace(), at: try NodeAddress("cluster://\(hosts(of: named))"), known: known)
+    }
+
+    @Test("Only the member that has answered is asked again")
+    func informant() async throws {
+        let members = [try member(), try member()]
+        try await withClient { known, loop in
+            known.informant = members[1].endpoint
+            for _ in 0..<Self.repetitions { _ = try await find(by: clusterLookup(at: members, known: known), on: loop) }
+        }
+        #expect(members.map(\.connections.count) == [0, Self.repetitions])
+    }
+
+    @Test(
+        "If the member in the URL fails, another one is asked, but not preferred afterwards",
+        arguments: [HostileServer.Behaviour.sends(""), .closesAtOnce])
+    func standIn(behaviour: HostileServer.Behaviour) async throws {
+        let named = try HostileServer(behaviour)
+        let other = try member()
+        for _ in 0..<Self.repetitions {
+            try await withClient { known, loop in
+                let servers = try await find(by: clusterLookup(at: [named], others: [other], known: known), on: loop)
+                #expect(servers.informant.endpoint == other.endpoint)
+                #expect(known.informant == nil)
+            }
+        }
+    }
+
+    @Test("If all members fail, the first failure is reported")
+    func firstFailure() async throws {
+        let named = try HostileServer(.answers(error: "NOPERM"))
+        let other = try HostileServer(.closesAfterCommand)
+        try await withClient { known, loop in
+            known.informant = named.endpoint
+            let lookup = try clusterLookup(at: [named], others: [other], known: known)
+            let failure = await #expect(throws: LinkFailure.self) { try await find(by: lookup, on: loop) }
+            #expect(failure?.kind == .denied)
+        }
+        #expect([named, other].map(\.connections.count) == [1, 1])
+    }
+
+    @Test("A lookup that was closed asks no more members")
+    func closed() async throws {
+        let named = try HostileServer(.closesAfterCommand)
+        let other = try member()
+        try await withClient { known, loop in
+            weak var remaining: ClusterLookup?
+            try await loop.evaluate {
+                known.informant = named.endpoint
+                let lookup = try clusterLookup(at: [named], others: [other], known: known)
+                remaining = lookup
+                lookup.start { _ in }
+                lookup.close()
+            }
+            try await eventually("its queries end") { try await loop.evaluate { remaining == nil } }
+        }
+        #expect([named, other].map(\.connections.count) == [1, 0])
+    }
+}
+
+// MARK: - Sentinel
+
+extension LookupTests {
+    /// One of three Sentinels, which names the primary `a:1`.
+    private func sentinel(reaching reached: Int) throws -> HostileServer {
+        func list(_ words: String...) -> String {
+            "*\(words.count)\r\n" + words.map { "$\($0.count)\r\n\($0)\r\n" }.joined()
+        }
+        let counts = list("num-other-sentinels", "2", "num-slaves", "1")
+        return try HostileServer(.sends(list("a", "1") + "+OK \(reached) usable Sentinels\r\n" + counts))
+    }
+
+    private func sentinelLookup(at sentinels: [HostileServer], known: KnownServers) throws -> SentinelLookup {
+        let address = try NodeAddress("sentinel://\(hosts(of: sentinels))/main")
+        return SentinelLookup(of: "main", at: address, known: known, onSwitch: nil)
+    }
+
+    @Test("Of the Sentinels that agree, one that reaches the others is enough", arguments: [[1, 2], [2, 1], [1, 1]])
+    func cutOff(reached: [Int]) async throws {
+        let sentinels = try reached.map(sentinel(reaching:)) + [HostileServer(.closesAtOnce)]
+        try await withClient { known, loop in
+            for _ in 0..<Self.repetitions {
+                let servers = try await find(by: sentinelLookup(at: sentinels, known: known), on: loop)
+                #expect(servers.requiredReplicas == (reached.contains(2) ? nil : 1))
+            }
+        }
+        #expect(sentinels[0].connections.count == 1)
+    }
+
+    @Test("Access is denied only if most Sentinels deny it", arguments: [1, 2])
+    func denied(by count: Int) async throws {
+        let sentinels = try (0..<3).map { try HostileServer($0 < count ? .answers(error: "NOAUTH") : .closesAtOnce) }
+        try await withClient { known, loop in
+            for _ in 0..<Self.repetitions {
+                let lookup = try sentinelLookup(at: sentinels, known: known)
+                let failure = await #expect(throws: LinkFailure.self) { try await find(by: lookup, on: loop) }
+                #expect(failure?.kind == (count == 2 ? .denied : .unreachable))
+            }
+        }
+    }
+
+    @Test("A connection that still owes an answer is replaced, so that an old answer confirms nothing")
+    func owedAnswer() async throws {
+        let hung = try HostileServer(.sends(""))
+        try await withClient { known, loop in
+            for count in 1...2 {
+                try await loop.evaluate { try sentinelLookup(at: [hung], known: known).start { _ in } }
+                try await eventually("it is dialled") { hung.connections.count == count }
+            }
+        }
+    }
+
+    @Test("An announcement that is malformed, or about another primary, is ignored")
+    func announcements() async throws {
+        // A real Sentinel lets no client publish.
+        let server = try await startCluster(nodes: 1)
+        let address = try NodeAddress("sentinel://127.0.0.1:\(server.nodes[0].port)/main")
+        var announced: [String] = []
+        try await withClient { known, loop in
+            let lookup = SentinelLookup(of: "main", at: address, known: known) { announced.append($0.description) }
+            try await loop.evaluate { lookup.start { _ in } }
+            for message in ["main a 1", "other a 1 b 2", "main a 1 b 0", "main a 1 c 3"] {
+                try await eventually("it has subscribed") {
+                    server.nodes[0].command("PUBLISH", "+switch-master", message) == .integer(1)
+                }
+            }
+            try await eventually("it has heard") { try await loop.evaluate { !announced.isEmpty } }
+            try await loop.evaluate { lookup.close() }
+        }
+        #expect(announced == ["c:3"])
+    }
+}
+
+extension HostileServer {
+    fileprivate var endpoint: NodeAddress.Endpoint { .tcp(host: "127.0.0.1", port: port) }
+}
