@@ -19,6 +19,8 @@ needs = NEEDS=$(traits) .ci/needs
 # compiles everything anew.
 every_trait = --traits TLS,PostgreSQL,MySQL,Etcd
 TESTED = $(every_trait) --scratch-path .build-tested
+# Leaves out the test targets that only compute. Package traits, system libraries and sanitizers do not change their results.
+only_io = --skip RedlockCoreTests --skip RedlockSimulationTests
 
 # The command as `make redlock` builds it.
 built = .build-traits/release/redlock
@@ -28,8 +30,6 @@ DESTDIR ?=
 export PREFIX DESTDIR
 # Without it, SwiftPM writes the package traits into each command in random order, and compiles everything anew.
 export SWIFT_DETERMINISTIC_HASHING = 1
-# The targets choose their tests. Settings of .ci/test that were left in the environment must not.
-unexport TESTS ONLY SLOW BUILD_ONLY
 MAKEFLAGS += --no-print-directory
 
 .PHONY: help api bench budget build-trait-tests charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-sim sanitize sim lint model mutants uninstall
@@ -42,7 +42,7 @@ help:
 	@echo "make api       name the changes of the public API that break callers of the last release, or of SINCE=commit"
 	@echo "make demo      watch two contenders, and nodes that die and come back (installs what is missing)"
 	@echo "make check     check the format and run the tests that a change of the core needs (a minute)"
-	@echo "make test      test the lock, the command and the simulator, on real servers (installs what is missing)"
+	@echo "make test      install what is missing, and run swift test with a short report"
 	@echo "make test-all  also test other stores, TLS, live faults, all seeds, and Debian 13 where it can"
 	@echo "make test-portable the tests with threads and sockets, on the POSIX calls that macOS uses in place of those of Linux"
 	@echo "make test-compose  run tests on the containers of docker-compose.yml (needs a Docker engine)"
@@ -76,7 +76,7 @@ budget: redlock-bench
 
 check: lint
 	@.ci/needs
-	@TESTS=check .ci/test $(SWIFT_FLAGS)
+	@.ci/test --filter RedlockCoreTests --filter RedlockAPITests $(SWIFT_FLAGS)
 
 test:
 	@.ci/needs
@@ -88,26 +88,26 @@ test-all:
 
 test-portable:
 	@.ci/needs
-	@TESTS=wire .ci/test -Xswiftc -DPORTABLE -Xcc -DPORTABLE --scratch-path .build-portable $(SWIFT_FLAGS)
+	@.ci/test $(only_io) -Xswiftc -DPORTABLE -Xcc -DPORTABLE --scratch-path .build-portable $(SWIFT_FLAGS)
 
 # Only builds what `make test-traits` runs, so that CI can compile while other tests wait for their servers.
 build-trait-tests:
-	@TESTS=traits BUILD_ONLY=yes .ci/test $(TESTED) $(SWIFT_FLAGS)
+	@swift build --build-tests --quiet $(TESTED) $(SWIFT_FLAGS)
 
 # The builds without any package trait and with all of them.
-suites = traits
+slow = guarantees
+selection = $(only_io)
 test-traits:
 	@.ci/step plain .ci/plain $(SWIFT_FLAGS)
 	@NEEDS=traits .ci/needs
-	@TESTS=$(suites) SLOW=$(slow) .ci/step stores .ci/test $(TESTED) $(SWIFT_FLAGS)
+	@REDLOCK_TEST_SLOW=$(slow) .ci/step stores .ci/test $(selection) $(TESTED) $(SWIFT_FLAGS)
 
 # What `make test-all` adds to `make test`.
-test-rest: slow = yes
-test-rest: suites = wire
+test-rest: slow = all
+test-rest: selection =
 test-rest: test-traits
-	@TESTS=portable SLOW=yes .ci/step seeds .ci/test $(SWIFT_FLAGS)
-	@ONLY='^Redlock(API|Store|Integration)' SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
-	@ONLY='Contract|Sentinel|Cluster' SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
+	@SWIFT_FLAGS="$(only_io) $(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
+	@SWIFT_FLAGS="--filter RedlockStoreTests --filter RedlockIntegrationTests $(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
 
 redlock-sim:
 	@$(needs)
@@ -142,12 +142,12 @@ test-compose:
 
 # If no chroot can be made, prints one line and fails with 78. A chroot needs root, debootstrap and a source of packages.
 test-debian13:
-	@SLOW=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/debian13 redis valkey
+	@REDLOCK_TEST_SLOW=all SWIFT_FLAGS="$(only_io) $(SWIFT_FLAGS)" .ci/debian13 redis valkey
 
 sanitize:
 	@$(needs)
-	@TESTS=wire .ci/test $(with_traits) --sanitize=thread --scratch-path .build/thread $(SWIFT_FLAGS)
-	@TESTS=wire ASAN_OPTIONS=detect_leaks=0 .ci/test $(with_traits) --sanitize=address --scratch-path .build/address $(SWIFT_FLAGS)
+	@.ci/test $(only_io) $(with_traits) --sanitize=thread --scratch-path .build/thread $(SWIFT_FLAGS)
+	@ASAN_OPTIONS=detect_leaks=0 .ci/test $(only_io) $(with_traits) --sanitize=address --scratch-path .build/address $(SWIFT_FLAGS)
 
 fuzz:
 	@.ci/needs
@@ -156,6 +156,7 @@ fuzz:
 lint:
 	swift format lint --strict --parallel --recursive Package.swift Sources Simulation Tests \
 		$(addprefix docs/examples/service/,Package.swift Sources)
+	@.ci/throttled
 	@.ci/size
 	@.ci/links
 	@.ci/macos

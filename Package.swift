@@ -115,7 +115,9 @@ let simulation: [Target] = [
 ]
 
 let tests: [Target] = [
-    .target(name: "RedlockTestSupport", dependencies: ["RedlockIO", "RedlockPlatform"], path: "Tests/Support"),
+    .target(
+        name: "RedlockTestSupport", dependencies: ["RedlockIO", "RedlockPlatform"], path: "Tests/Support",
+        exclude: ["empty.conf"]),
     .executableTarget(
         name: "RedlockLockWorker", dependencies: ["Redlock", "RedlockServers"], path: "Tests/LockWorker"),
     .executableTarget(
@@ -146,7 +148,8 @@ let tests: [Target] = [
         path: "Tests/Command", exclude: ["messages.txt"]),
     .testTarget(
         name: "RedlockSimulationTests", dependencies: ["RedlockSimulator", "RedlockTestSupport"],
-        path: "Tests/Simulation"),
+        path: "Tests/Simulation", exclude: ["Live"]),
+    .testTarget(name: "RedlockLiveTests", dependencies: ["RedlockSimulationTests"], path: "Tests/Simulation/Live"),
     .testTarget(
         name: "RedlockIntegrationTests", dependencies: ["RedlockIntegrationSupport"], path: "Tests/Integration",
         exclude: ["Support"]),
@@ -196,11 +199,6 @@ if isLinux {
 
 for target in package.targets where !target.name.hasPrefix("C") && target.swiftSettings == nil {
     target.swiftSettings = strict
-}
-
-// SwiftPM builds all tests or none. .ci/test leaves these out of builds that differ only in traits or system libraries.
-if Context.environment["REDLOCK_WIRE_TESTS_ONLY"] != nil {
-    package.targets.removeAll { ["RedlockCommandTests", "RedlockCoreTests"].contains($0.name) }
 }
 
 // `redlock-sim mutants` builds with changed copies of the core, the jobs and the node model.

@@ -1,7 +1,8 @@
 import RedlockCommandSupport
+import RedlockTestSupport
 import Testing
 
-@Suite("Arguments")
+@Suite("Arguments", .throttled(.computation))
 struct ArgumentsTests {
     private static let options = [
         Option("seeds", value: .text("N"), help: "how many"), Option("seed", value: .text("N"), help: "which"),

@@ -9,7 +9,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// Locks that an operator takes away from their holders.
-@Suite("Breaking a lock")
+@Suite("Breaking a lock", .throttled(.servers))
 struct BreakTests {
     @Test(
         "the next client gets the lock at once, and the holder learns of it with its next extension",

@@ -8,7 +8,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("redlock admin carry-over")
+@Suite("redlock admin carry-over", .throttled(.servers))
 struct CarryOverTests {
     @Test("carry-over gives new nodes the records of jobs and the minimum holds, and no short leases")
     func carryOver() async throws {

@@ -8,7 +8,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// How both commands check their arguments, before any work.
-@Suite("The command line")
+@Suite("The command line", .throttled(.servers))
 struct CommandLineTests {
     private static let programs = [Programs.redlock, Programs.simulator]
 

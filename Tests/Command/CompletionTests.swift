@@ -1,13 +1,14 @@
 import RedlockCommandSupport
 import RedlockHost
 import RedlockPlatform
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCLI
 @testable import RedlockIntegrationSupport
 
 /// The scripts of `redlock completion`, each run by its own shell.
-@Suite("Completion")
+@Suite("Completion", .throttled(.servers))
 struct CompletionTests {
     private static let run = RunCommand.subcommand
 

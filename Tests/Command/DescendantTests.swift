@@ -6,7 +6,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("redlock run and the processes that its command leaves behind")
+@Suite("redlock run and the processes that its command leaves behind", .throttled(.servers))
 struct DescendantTests {
     private func worker(of program: Conversation) async throws -> pid_t {
         try #require(await program.skip(to: "worker ").split(separator: " ").last.flatMap { pid_t($0) })

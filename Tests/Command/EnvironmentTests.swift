@@ -7,7 +7,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// What a process inherits, and what happens to its output, must not cost it the lock.
-@Suite("redlock run and its environment")
+@Suite("redlock run and its environment", .throttled(.servers))
 struct EnvironmentTests {
     private static let isRoot = getuid() == 0
 

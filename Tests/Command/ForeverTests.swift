@@ -8,7 +8,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("redlock run --forever")
+@Suite("redlock run --forever", .throttled(.servers))
 struct ForeverTests {
     @Test("--forever starts the command again, with the lock released in between, until a signal ends it")
     func forever() async throws {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("redlock admin forget-counters")
+@Suite("redlock admin forget-counters", .throttled(.servers))
 struct ForgetCountersTests {
     @Test("forget-counters deletes old counters on each node, and the next token is higher on any clock")
     func forgetting() async throws {

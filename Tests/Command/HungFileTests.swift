@@ -7,7 +7,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// The thread that stops the job must not read files. Tests/Shims/hang.c lets those of a folder hang.
-@Suite("A file system that hangs", .timeLimit(.minutes(3)), .disabled(if: Sanitizer.isActive))
+@Suite("A file system that hangs", .timeLimit(.minutes(3)), .disabled(if: Sanitizer.isActive), .throttled(.servers))
 struct HungFileTests {
     /// Starts a job that runs until its input ends, and then lets the files of the folder hang.
     private func start(on url: String, filesIn folder: TemporaryFolder) async throws -> Conversation {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("redlock init")
+@Suite("redlock init", .throttled(.servers))
 struct InitTests {
     @Test("`redlock init` ends the wait on new nodes, and refuses nodes that are in use")
     func initialize() async throws {

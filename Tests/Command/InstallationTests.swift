@@ -7,7 +7,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// Manual pages, and what `make install` does with the built command.
-@Suite("Installation")
+@Suite("Installation", .throttled(.servers))
 struct InstallationTests {
     /// The names of a program's manual pages.
     private static func pages(of program: String) async throws -> [String] {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("redlock list")
+@Suite("redlock list", .throttled(.servers))
 struct ListTests {
     @Test("list shows the locks that are held, and nothing else")
     func list() async throws {

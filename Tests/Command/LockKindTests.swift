@@ -8,7 +8,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("redlock run with other kinds of locks")
+@Suite("redlock run with other kinds of locks", .throttled(.servers))
 struct LockKindTests {
     /// Eight commands at a time write when they begin and end, while nodes are killed and started. Returns the greatest number
     /// that ran at the same time, for each kind.

@@ -1,10 +1,12 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockAdmin
 @testable import RedlockCore
 
 /// What the answers of all nodes say together.
-@Suite struct LockReportTests {
+@Suite(.throttled(.computation))
+struct LockReportTests {
     /// `a` to `z`: the key of a holder; `-`: no key; `?`: no answer; `F`: another client's key.
     private func report(_ nodes: String, seconds: [Int64] = []) -> LockReport {
         LockReport(

@@ -7,7 +7,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("redlock run after the loss of its lock")
+@Suite("redlock run after the loss of its lock", .throttled(.servers))
 struct LostLockTests {
     @Test("Standard error reports that a lock is at risk, and that the risk has ended")
     func atRisk() async throws {

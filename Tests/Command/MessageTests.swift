@@ -1,11 +1,12 @@
 import RedlockPlatform
 import RedlockServers
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockIntegrationSupport
 
 /// Runs the examples in messages.txt. This is the place for the wording of errors: other tests check codes.
-@Suite("The common errors", .timeLimit(.minutes(2)))
+@Suite("The common errors", .timeLimit(.minutes(2)), .throttled(.servers))
 struct MessageTests {
     struct Example: Sendable, CustomTestStringConvertible {
         let testDescription: String

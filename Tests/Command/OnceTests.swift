@@ -8,7 +8,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("redlock run --once, --every and --cron")
+@Suite("redlock run --once, --every and --cron", .throttled(.servers))
 struct OnceTests {
     @Test("--once runs the command once for a run; then the exit code is 77, or 0 with --once-ok")
     func once() async throws {

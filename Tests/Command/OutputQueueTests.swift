@@ -1,9 +1,10 @@
 import RedlockPlatform
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCommandSupport
 
-@Suite("Output that nobody may read")
+@Suite("Output that nobody may read", .throttled(.computation))
 struct OutputQueueTests {
     /// A descriptor whose buffer is full, and the other end, which reads what was written.
     private func blockedOutput() throws -> (writeEnd: Int32, readEnd: Int32) {

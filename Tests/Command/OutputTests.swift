@@ -6,7 +6,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("Output that is blocked or has no reader")
+@Suite("Output that is blocked or has no reader", .throttled(.servers))
 struct OutputTests {
     @Test("The lock is kept while nobody reads standard error, and the output arrives when reading resumes")
     func standardErrorIsNotRead() async throws {

@@ -10,7 +10,7 @@ import Testing
 
 /// Runs the command lines of the pages, by a shell instead of systemd and Kubernetes. `.ci/container` runs them under
 /// systemd and in the image, and ``JobTests`` has the line for cron.
-@Suite("Commands that people paste")
+@Suite("Commands that people paste", .throttled(.servers))
 struct PastedJobTests {
     private static let kubernetes = "docs/operations/kubernetes.md"
 

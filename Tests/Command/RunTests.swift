@@ -7,7 +7,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("redlock run")
+@Suite("redlock run", .throttled(.servers))
 struct RunTests {
     @Test(
         "redlock run returns the exit code of its command, which gets the name of the resource",

@@ -7,7 +7,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("redlock run and signals")
+@Suite("redlock run and signals", .throttled(.servers))
 struct SignalTests {
     /// Starts a second process, which ends only if the group gets the signal. It prints its process ID itself: between
     /// fork and exec a shell's child ignores signals that the shell traps.

@@ -9,7 +9,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("redlock status")
+@Suite("redlock status", .throttled(.servers))
 struct StatusTests {
     private func set(_ cluster: LocalCluster, _ key: String, _ values: [String]) {
         for (node, value) in zip(cluster.nodes, values) { node.command("SET", key, value, "PX", "600000") }

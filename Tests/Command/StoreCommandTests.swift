@@ -10,7 +10,7 @@ import Testing
 
 #if PostgreSQL || MySQL
 /// The command on nodes of other stores than Redis.
-@Suite("The command redlock with SQL nodes", .timeLimit(.minutes(2)))
+@Suite("The command redlock with SQL nodes", .timeLimit(.minutes(2)), .throttled(.servers))
 struct SQLCommandTests {
     /// What it printed, with single spaces: long lines are wrapped.
     private typealias Outcome = (text: String, status: ChildProcess.Status)
@@ -117,7 +117,7 @@ struct SQLCommandTests {
 }
 #endif
 
-@Suite("redlock admin forget-counters on other stores", .timeLimit(.minutes(2)))
+@Suite("redlock admin forget-counters on other stores", .timeLimit(.minutes(2)), .throttled(.servers))
 struct StoreNumberTests {
     /// Slow: servers of each store start.
     @Test(

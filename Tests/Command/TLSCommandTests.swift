@@ -7,7 +7,7 @@ import Testing
 
 #if TLS
 /// The commands on nodes that speak TLS.
-@Suite("TLS and the command")
+@Suite("TLS and the command", .throttled(.servers))
 struct TLSCommandTests {
     /// Where `redlock run` can have its settings for TLS.
     enum Place: String, CaseIterable {
@@ -120,7 +120,7 @@ struct TLSCommandTests {
     }
 }
 #else
-@Suite("TLS and the command")
+@Suite("TLS and the command", .throttled(.servers))
 struct TLSCommandTests {
     @Test("redlock-bench --tls needs a build with TLS")
     func bench() async throws {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("redlock run on a terminal")
+@Suite("redlock run on a terminal", .throttled(.servers))
 struct TerminalTests {
     @Test(
         "A command that reads gets the terminal; a pager after it and a script around it also keep working",

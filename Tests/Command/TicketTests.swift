@@ -10,7 +10,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// Leases that pass from one process to another.
-@Suite("Tickets")
+@Suite("Tickets", .throttled(.servers))
 struct TicketTests {
     @Test("another client adopts a detached lease, with its fencing token", arguments: Store.all)
     func handOn(on store: Store) async throws {

@@ -1,10 +1,11 @@
 import Redlock
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCLI
 @testable import RedlockIntegrationSupport
 
-@Suite("Lines about a wait")
+@Suite("Lines about a wait", .throttled(.servers))
 struct WaitNoticeTests {
     /// The seconds at which a line is printed, if an attempt fails in each second. A nil failure is another holder.
     private func printed(kind: NodeVote.Kind = .unreachable, failure: (Int) -> String?) -> [Int] {

@@ -9,7 +9,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("redlock run while it waits for a lock")
+@Suite("redlock run while it waits for a lock", .throttled(.servers))
 struct WaitTests {
     @Test("Without a terminal a wait prints nothing")
     func silentWait() async throws {

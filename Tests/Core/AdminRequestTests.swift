@@ -1,10 +1,12 @@
 import RedlockAdmin
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// Questions of people: who holds a lock, and the release of a lock by its owner ID.
-@Suite struct AdminRequestTests {
+@Suite(.throttled(.computation))
+struct AdminRequestTests {
     private let key = [UInt8]("resource".utf8)
 
     private func reports(_ script: Script, _ adminRequest: Int) throws -> [KeyReport?] {

@@ -1,10 +1,12 @@
 import RedlockNodeModel
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// Details of what the engine asks of its shell, and of what it reports to observers.
-@Suite struct DirectiveTests {
+@Suite(.throttled(.computation))
+struct DirectiveTests {
     /// The names of the cases of the reports since the connections were made.
     private func reports(_ script: Script) -> [String] {
         script.reports.map { String("\($0)".prefix { $0 != "(" }) }.filter { $0 != "connected" }

@@ -1,9 +1,11 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// How long callers waited and held, as observers are told: to the nanosecond of the engine's clock.
-@Suite struct DurationTests {
+@Suite(.throttled(.computation))
+struct DurationTests {
     private func waited(_ script: Script) -> [Nanoseconds] {
         script.reports.compactMap {
             switch $0 {

@@ -1,8 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct EngineCheckTests {
+@Suite(.throttled(.computation))
+struct EngineCheckTests {
     @Test("The check notices a part of the engine that has missed a change")
     func disagreement() {
         play(nodes: 1) { script in

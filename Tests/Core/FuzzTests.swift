@@ -9,7 +9,8 @@ import Testing
 /// rest: each caller gets exactly one answer, no broadcast stays open, and the engine closes once.
 ///
 /// Slow with all seeds: each has 1,000 steps.
-@Suite struct FuzzTests {
+@Suite(.throttled(.computation))
+struct FuzzTests {
     private static let steps = 1_000
 
     /// Nodes give arbitrary answers.

@@ -1,11 +1,13 @@
 import RedlockJobs
 import RedlockNodeModel
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// Holders of one job on three nodes. Each request reaches only the nodes that the test names.
-@Suite final class JobMachineTests {
+@Suite(.throttled(.computation))
+final class JobMachineTests {
     private var stores = Array(repeating: StoredKeys(), count: 3)
 
     private func holder(of run: String) -> JobMachine {

@@ -1,10 +1,12 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 // Before Swift 6.3, an exit test cannot be given a value.
 #if compiler(>=6.3)
-@Suite struct PreconditionTests {
+@Suite(.throttled(.computation))
+struct PreconditionTests {
     @Test("A misuse of the core ends the process, with its message", arguments: misuses.keys.sorted())
     func fails(message: String) async {
         let result = await #expect(processExitsWith: .failure, observing: [\.standardErrorContent]) {

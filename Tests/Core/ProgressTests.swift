@@ -1,8 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct ProgressTests {
+@Suite(.throttled(.computation))
+struct ProgressTests {
     /// A class, because `#expect` cannot mutate a value.
     private final class Watch {
         private var watch = ProgressWatch()

@@ -1,9 +1,11 @@
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct DequeTests {
+@Suite(.throttled(.computation))
+struct DequeTests {
     @Test("It behaves like an array under random operations", arguments: 1...5 as ClosedRange<UInt64>)
     func matchesArray(seed: UInt64) {
         var generator = SplitMix64(seed: seed)
@@ -56,7 +58,8 @@ import Testing
     }
 }
 
-@Suite struct DeadlineQueueTests {
+@Suite(.throttled(.computation))
+struct DeadlineQueueTests {
     @Test("It behaves like a dictionary under random operations", arguments: 1...5 as ClosedRange<UInt64>)
     func matchesDictionary(seed: UInt64) {
         var generator = SplitMix64(seed: seed)

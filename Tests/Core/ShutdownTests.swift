@@ -1,8 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct ShutdownTests {
+@Suite(.throttled(.computation))
+struct ShutdownTests {
     @Test("After the shutdown, no lease is detached")
     func detachAfterwards() {
         play(nodes: 1) { script in

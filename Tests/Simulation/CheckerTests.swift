@@ -1,10 +1,11 @@
 import RedlockCore
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockSimulation
 
 /// For each oracle, a history that breaks its promise and a similar one that keeps it.
-@Suite("The checker")
+@Suite("The checker", .throttled(.computation))
 struct CheckerTests {
     private struct Pair {
         var broken: HistoryStory

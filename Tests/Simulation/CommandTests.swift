@@ -4,7 +4,7 @@ import RedlockServers
 import RedlockTestSupport
 import Testing
 
-@Suite("The command")
+@Suite("The command", .throttled(.computation))
 struct CommandTests {
     private static let program = "\(buildFolder)/redlock-sim"
 

@@ -1,11 +1,12 @@
 import RedlockHost
 import RedlockJSON
 import RedlockServers
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockSimulation
 
-@Suite("The description of a run")
+@Suite("The description of a run", .throttled(.servers))
 struct DescriptionTests {
     @Test(
         "the result says what happened, and then whose fault it is",

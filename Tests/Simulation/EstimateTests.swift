@@ -1,8 +1,9 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockSimulation
 
-@Suite("Confidence intervals")
+@Suite("Confidence intervals", .throttled(.computation))
 struct EstimateTests {
     /// Those with 263, 148, 20 and 29 are examples of Newcombe, "Two-sided confidence intervals for the single
     /// proportion: comparison of seven methods", Statistics in Medicine 17 (1998), table I, method 3.

@@ -1,8 +1,9 @@
 import RedlockHost
 import RedlockServers
+import RedlockTestSupport
 import Testing
 
-@Suite("Experiments")
+@Suite("Experiments", .throttled(.computation))
 struct ExperimentTests {
     @Test("write a table, charts, and a shrunk timeline for each failing cell")
     func folder() async throws {
@@ -33,7 +34,7 @@ struct ExperimentTests {
     }
 
     private static let examples =
-        "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/") + "/docs/experiments"
+        repositoryRoot + "/docs/experiments"
 
     @Test("of the documentation can be run", arguments: Folder.names(in: examples)!.filter { $0.hasSuffix(".sim") })
     func documented(name: String) async throws {

@@ -1,8 +1,9 @@
 import RedlockJSON
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
-@Suite("Exploration of small runs")
+@Suite("Exploration of small runs", .throttled(.computation))
 struct ExplorationTests {
     private func root(_ name: String, mutant: String? = nil) throws -> Branch {
         Branch(try #require(SmallSimulation.all.first { $0.name == name }), mutant: mutant)

@@ -1,8 +1,9 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockSimulation
 
-@Suite("The cost of the protections")
+@Suite("The cost of the protections", .throttled(.computation))
 struct FaultStoryTests {
     private func run(overlaps: Bool = false, losesLock: Bool = false) -> Measurements {
         var run = Measurements()

@@ -1,10 +1,11 @@
 import RedlockCore
 import RedlockJSON
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockSimulation
 
-@Suite("Random schedules")
+@Suite("Random schedules", .throttled(.computation))
 struct FidelityTests {
     private static let seeds: Range<UInt64> = 0..<400
 
@@ -72,7 +73,7 @@ struct FidelityTests {
     }
 }
 
-@Suite("A simulated node that is short of memory")
+@Suite("A simulated node that is short of memory", .throttled(.computation))
 struct MemoryTests {
     private static func node() -> SimulatedNode {
         var node = SimulatedNode(clock: Clock(reading: 0), resources: 2)

@@ -1,9 +1,10 @@
 import RedlockJSON
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
 /// "What is measured" in docs/guides/simulator.md, on runs that can be worked out by hand. The first request arrives at 0.1 s.
-@Suite("The measurements of a run")
+@Suite("The measurements of a run", .throttled(.computation))
 struct MeasurementTests {
     /// Six jobs, each of which is due before the previous one can have ended.
     private static let crowded = "workload=job rate=1/2s work=3s duration=11s"

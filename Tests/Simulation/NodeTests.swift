@@ -2,11 +2,12 @@ import RedlockCore
 import RedlockNodeModel
 import RedlockPlatform
 import RedlockServers
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockSimulation
 
-@Suite("The simulated node against a real server", .serialized)
+@Suite("The simulated node against a real server", .serialized, .throttled(.servers))
 struct NodeTests {
     private static let millisecond: Int64 = 1_000_000
     /// The server's own clock: if the machine's wall clock is set meanwhile, both sides see it.

@@ -1,9 +1,10 @@
 import RedlockHost
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockSimulation
 
-@Suite("The oracles")
+@Suite("The oracles", .throttled(.computation))
 struct OracleTests {
     /// Mutants that need no patch, and are killed within a few seeds. `redlock-sim mutants` runs all of them.
     private static let quick = [
@@ -21,7 +22,7 @@ struct OracleTests {
 
     @Test("each mutant of the library has patches, and they fit its code")
     func patches() throws {
-        let root = "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
+        let root = repositoryRoot
         let patches = Patch.all(in: try #require(Folder.text(of: "\(root)/\(Patch.path)")))
         #expect(Set(patches.map(\.mutant)) == Set(Mutant.all.filter(\.isPatch).map(\.name)))
         let paths = try ChildProcess.run([
@@ -120,7 +121,7 @@ struct OracleTests {
     }
 }
 
-@Suite("Metamorphic")
+@Suite("Metamorphic", .throttled(.computation))
 struct MetamorphicTests {
     private func verdict(_ schedule: FaultSchedule) -> (Verdict, Set<Oracle>) {
         var simulation = Simulation(schedule, stopsAtViolation: false)

@@ -1,8 +1,9 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockSimulation
 
-@Suite("Plots")
+@Suite("Plots", .throttled(.computation))
 struct PlotTests {
     private static let plot = Plot(
         title: "pause, s", limit: .infinity,

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RedlockSimulation
 
-@Suite("Runs without progress")
+@Suite("Runs without progress", .throttled(.computation))
 struct ProgressTests {
     @Test("a run that exceeds its step limit is ended")
     func tooManySteps() throws {

@@ -1,7 +1,8 @@
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
-@Suite("Old failures")
+@Suite("Old failures", .throttled(.computation))
 struct RegressionTests {
     /// Slow in a debug build: a run for each file.
     @Test("stay fixed")

@@ -1,11 +1,12 @@
 import RedlockHost
 import RedlockPlatform
 import RedlockServers
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockSimulation
 
-@Suite("The labels of a report")
+@Suite("The labels of a report", .throttled(.computation))
 struct ReportLabelTests {
     private static let hasNode = unsafe access("/usr/bin/node", X_OK) == 0
 

@@ -1,11 +1,12 @@
 import RedlockHost
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
 // The files of Simulation/Scenarios and Simulation/Regressions, by their names.
 
 extension Scenario {
-    private static let root = "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/") + "/Simulation"
+    private static let root = repositoryRoot + "/Simulation"
 
     private static func files(in folder: String) -> [(name: String, path: String)] {
         (Folder.names(in: folder) ?? []).flatMap {

@@ -5,7 +5,7 @@ import Testing
 
 @testable import RedlockSimulation
 
-@Suite("Schedules")
+@Suite("Schedules", .throttled(.computation))
 struct ScheduleTests {
     @Test("are unchanged by a round trip through a file", arguments: Profile.allCases)
     func roundTrip(profile: Profile) throws {

@@ -4,7 +4,7 @@ import Testing
 @testable import RedlockSimulation
 
 /// Slow in a debug build: each seed is a whole run. `make sim` runs many more seeds, in an optimised build.
-@Suite("The run")
+@Suite("The run", .throttled(.computation))
 struct SimulationTests {
     @Test("repeats every draw and every event for the same schedule", arguments: Profile.allCases)
     func isDeterministic(profile: Profile) {
@@ -38,7 +38,7 @@ struct SimulationTests {
     }
 }
 
-@Suite("Clocks")
+@Suite("Clocks", .throttled(.computation))
 struct ClockTests {
     @Test(
         "the time of a reading is the first at which the clock shows it",

@@ -9,7 +9,7 @@ import Testing
 @testable import RedlockSimulation
 
 /// Compares the simulator's answers with something that is not the simulator.
-@Suite("The simulator's answers are true")
+@Suite("The simulator's answers are true", .throttled(.servers))
 struct ValidationTests {
     @Test("a job survives the outage of 20 s that the guarantee states, and none as long as its TTL")
     func outage() async throws {

@@ -47,7 +47,7 @@ extension LocalSQLServer {
     }
 
     /// Replaces the data of this server, which is stopped.
-    func takeData(of template: Template) throws {
+    func takeData(of template: some LocalSQLServer) throws {
         _ = try? ServerProcess.run(["rm", "-r", data])
         try ServerProcess.run(["cp", "-r", "--sparse=always", template.data, data])
     }

@@ -57,10 +57,10 @@ package final class MySQLServer: LocalSQLServer {
         "mysql://\(user)@127.0.0.1:\(port)/\(database)"
     }
 
-    private static let mariaDB = Result { try Template("mariadb") { try makeTemplate(of: .mariaDB) } }
-    private static let mySQL = Result { try Template("mysql") { try makeTemplate(of: .mySQL) } }
+    private static let mariaDB = Result { try makeTemplate(of: .mariaDB) }
+    private static let mySQL = Result { try makeTemplate(of: .mySQL) }
 
-    private static func template(of product: Product) throws -> Template {
+    private static func template(of product: Product) throws -> MySQLServer {
         try product(mariaDB: mariaDB, mySQL: mySQL).get()
     }
 

@@ -31,7 +31,7 @@ package final class PostgreSQLServer: LocalSQLServer {
         "postgres://\(user)@127.0.0.1:\(port)/\(database)"
     }
 
-    private static let template = Result { try Template("postgresql", make: makeTemplate) }
+    private static let template = Result { try makeTemplate() }
 
     private static func makeTemplate() throws -> PostgreSQLServer {
         let server = try PostgreSQLServer(keepsKeys: true)

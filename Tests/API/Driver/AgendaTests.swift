@@ -1,9 +1,10 @@
 import RedlockCore
+import RedlockTestSupport
 import Testing
 
 @testable import Redlock
 
-@Suite("Agenda")
+@Suite("Agenda", .throttled(.tasks))
 struct AgendaTests {
     @Test("items come out when they are due, earliest first, and removed ones do not")
     func order() {

@@ -1,9 +1,11 @@
 import RedlockCore
+import RedlockTestSupport
 import Testing
 
 @testable import Redlock
 
-@Suite struct AnsweringTests {
+@Suite(.throttled(.tasks))
+struct AnsweringTests {
     @Test("An answer that is already there is returned without a wait")
     func earlyAnswer() async {
         let answering = Answering<Int>()
@@ -29,7 +31,8 @@ import Testing
     }
 }
 
-@Suite struct LockRequestTests {
+@Suite(.throttled(.tasks))
+struct LockRequestTests {
     private static let refused = RedlockError(.heldByAnother, "held")
 
     private let request = LockRequest()

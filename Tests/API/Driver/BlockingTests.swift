@@ -5,7 +5,7 @@ import RedlockTesting
 import Testing
 
 /// Code of the user blocks here until another lease has its signal. If the signal waits for that code, the wait times out.
-@Suite("Code that blocks at a loss", .timeLimit(.minutes(1)))
+@Suite("Code that blocks at a loss", .timeLimit(.minutes(1)), .throttled(.tasks))
 struct BlockingTests {
     /// Counts arrivals, for threads that block until there are enough.
     private struct Meeting {

@@ -1,9 +1,11 @@
 import RedlockCore
+import RedlockTestSupport
 import Testing
 
 @testable import Redlock
 
-@Suite struct InboxTests {
+@Suite(.throttled(.tasks))
+struct InboxTests {
     private let start = Instant(nanoseconds: 0)
     private let request = AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture)
 

@@ -5,7 +5,7 @@ import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-@Suite("A caller that continues late", .timeLimit(.minutes(1)))
+@Suite("A caller that continues late", .timeLimit(.minutes(1)), .throttled(.tasks))
 struct LateCallerTests {
     private final class Executor: TaskExecutor {
         let queue = DispatchQueue(label: "caller")

@@ -2,10 +2,11 @@ import Redlock
 import RedlockCore
 import RedlockIO
 import RedlockPlatform
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-@Suite("A process that did not run for a while", .timeLimit(.minutes(1)))
+@Suite("A process that did not run for a while", .timeLimit(.minutes(1)), .throttled(.tasks))
 struct LateProcessTests {
     @Test("A node gets its whole timeout for a command that was written late")
     func lateWrite() async throws {

@@ -1,10 +1,12 @@
 import RedlockPlatform
+import RedlockTestSupport
 import Testing
 
 @testable import Redlock
 @testable import RedlockCore
 
-@Suite struct LeaseStateTests {
+@Suite(.throttled(.tasks))
+struct LeaseStateTests {
     private let state = LeaseState(
         LockID(generation: 0, index: 0), ownerID: OwnerID(number: 1),
         grant: Grant(validUntil: .distantFuture, attempts: 1, tally: Tally(nodes: 1)))

@@ -1,11 +1,12 @@
 import Redlock
 import RedlockAdmin
 import RedlockPlatform
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
 /// What the events say.
-@Suite("Observers")
+@Suite("Observers", .throttled(.tasks))
 struct ObserverTests {
     /// Events that a test reads after they have come.
     private final class Journal: Sendable {

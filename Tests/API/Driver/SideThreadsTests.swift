@@ -1,10 +1,11 @@
+import RedlockTestSupport
 import Testing
 
 @testable import Redlock
 @testable import RedlockPlatform
 
 /// No thread runs here: a test runs the work of each thread itself, inside a job if that job is to count as blocked.
-@Suite("Side threads")
+@Suite("Side threads", .throttled(.tasks))
 struct SideThreadsTests {
     private final class Handle: Sendable {
         let onDeinit: @Sendable () -> Void

@@ -2,11 +2,12 @@ import Redlock
 import RedlockCore
 import RedlockIO
 import RedlockPlatform
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
 /// One process runs the job, so no other can retry in its place. The job is due every hour, first after 60 s.
-@Suite("The retries of a job", .timeLimit(.minutes(5)))
+@Suite("The retries of a job", .timeLimit(.minutes(5)), .throttled(.tasks))
 struct JobRetryTests {
     private struct Broken: Error {}
 

@@ -5,7 +5,7 @@ import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-@Suite("A job that is due each minute, on three instances with deploys, crashes and failing bodies")
+@Suite("A job that is due each minute, on three instances with deploys, crashes and failing bodies", .throttled(.tasks))
 struct JobWeekTests {
     private struct Broken: Error {}
 
@@ -23,12 +23,12 @@ struct JobWeekTests {
         if minute.isMultiple(of: 17) || minute.isMultiple(of: 5) && run.attempt == 1 { throw Broken() }
     }
 
-    /// CI simulates six hours. For a week, run `REDLOCK_JOB_DAYS=7 REDLOCK_SLOW_TESTS=yes swift test --filter JobWeekTests`.
+    /// CI simulates six hours. For a week, run `REDLOCK_TEST_JOB_DAYS=7 REDLOCK_TEST_SLOW=all swift test --filter JobWeekTests`.
     @Test(
         "never runs twice at once, and each run is done once, or is reported as failed or skipped",
-        .slow("simulates hundreds of runs"))
+        .slowGuarantee("simulates hundreds of runs"))
     func week() async throws {
-        let days = unsafe getenv("REDLOCK_JOB_DAYS").flatMap { unsafe Int64(String(cString: $0)) }
+        let days = unsafe getenv("REDLOCK_TEST_JOB_DAYS").flatMap { unsafe Int64(String(cString: $0)) }
         let minutes = days.map { $0 * 1_440 } ?? 360
         let nodes = InMemoryNodes(3, clock: clock)
         func start() throws -> JobInstance {

@@ -5,7 +5,7 @@ import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-@Suite("The pause of a leader between two terms", .timeLimit(.minutes(1)))
+@Suite("The pause of a leader between two terms", .timeLimit(.minutes(1)), .throttled(.tasks))
 struct LeaderPauseTests {
     private let clock: ManualClock
     private let nodes: InMemoryNodes

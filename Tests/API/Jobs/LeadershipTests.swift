@@ -1,10 +1,11 @@
 import Redlock
 import RedlockAdmin
 import RedlockPlatform
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-@Suite("Leadership")
+@Suite("Leadership", .throttled(.tasks))
 struct LeadershipTests {
     /// What a leader reports to its test.
     private enum Sign: Equatable {

@@ -4,7 +4,7 @@ import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-@Suite("What the caller of `once` is told", .timeLimit(.minutes(1)))
+@Suite("What the caller of `once` is told", .timeLimit(.minutes(1)), .throttled(.tasks))
 struct OnceTests {
     private struct Broken: Error {}
 

@@ -1,10 +1,11 @@
 import RedlockCore
+import RedlockTestSupport
 import Testing
 
 @testable import Redlock
 @testable import RedlockJobs
 
-@Suite("Whether a run is due, beside other clocks")
+@Suite("Whether a run is due, beside other clocks", .throttled(.tasks))
 struct RunRequestTests {
     private func run(due: Int64) -> Run { Run(name: "\(due)", times: DueTimes(last: due, next: due + 60_000)) }
 

@@ -1,9 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import Redlock
 @testable import RedlockJobs
 
-@Suite("Dates and due times")
+@Suite("Dates and due times", .throttled(.tasks))
 struct ScheduleTests {
     @Test("Each date follows the day before it, across leap years and centuries")
     func dates() {

@@ -2,11 +2,12 @@ import Redlock
 import RedlockAdmin
 import RedlockIO
 import RedlockPlatform
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
 /// The clock begins at 22:30, and the job is due every five minutes from 22:31 on.
-@Suite("A job on a schedule", .timeLimit(.minutes(5)))
+@Suite("A job on a schedule", .timeLimit(.minutes(5)), .throttled(.tasks))
 struct ScheduledJobTests {
     private struct Broken: Error {}
 

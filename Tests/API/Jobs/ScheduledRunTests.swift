@@ -1,8 +1,9 @@
+import RedlockTestSupport
 import Testing
 
 @testable import Redlock
 
-@Suite("The run of a schedule")
+@Suite("The run of a schedule", .throttled(.tasks))
 struct ScheduledRunTests {
     /// Tuesday, 2026-12-01T03:00Z, in seconds.
     private static let three: Int64 = 1_796_094_000

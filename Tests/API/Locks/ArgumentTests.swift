@@ -1,3 +1,4 @@
+import RedlockTestSupport
 import Testing
 
 @testable import Redlock
@@ -7,7 +8,8 @@ func absentNodes(_ count: Int) -> [String] {
     (0..<count).map { "unix:///nonexistent/redlock-\($0).sock" }
 }
 
-@Suite struct NodeArgumentTests {
+@Suite(.throttled(.tasks))
+struct NodeArgumentTests {
     private func refusal(
         _ nodes: [String], _ location: SourceLocation = #_sourceLocation
     ) throws -> RedlockError {
@@ -120,7 +122,8 @@ func absentNodes(_ count: Int) -> [String] {
     }
 }
 
-@Suite struct LockArgumentTests {
+@Suite(.throttled(.tasks))
+struct LockArgumentTests {
     private func refusal(
         _ resource: Resource = "resource", ttl: Duration = .seconds(1), wait: Duration = .zero,
         _ location: SourceLocation = #_sourceLocation, _ change: (inout Redlock.Configuration) -> Void = { _ in }

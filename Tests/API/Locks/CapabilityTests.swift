@@ -1,8 +1,10 @@
 import Redlock
 import RedlockCore
+import RedlockTestSupport
 import Testing
 
-@Suite struct CapabilityTests {
+@Suite(.throttled(.tasks))
+struct CapabilityTests {
     @Test("A request is possible if a quorum of each list can grant it")
     func quorum() {
         func isPossible(_ stores: [Capabilities], _ mode: Mode = .shared, ttl: Int64 = 5_000, lists: [NodeSet] = [])

@@ -1,12 +1,14 @@
 import RedlockAdmin
 import RedlockCore
 import RedlockPlatform
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
 @testable import Redlock
 
-@Suite struct ConfigurationTests {
+@Suite(.throttled(.tasks))
+struct ConfigurationTests {
     struct Case: Sendable, CustomTestStringConvertible {
         var testDescription: String
         var change: @Sendable (inout Redlock.Configuration) -> Void

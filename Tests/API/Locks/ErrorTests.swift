@@ -1,12 +1,14 @@
 import RedlockAdmin
 import RedlockCore
 import RedlockPlatform
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
 @testable import Redlock
 
-@Suite struct ErrorTests {
+@Suite(.throttled(.tasks))
+struct ErrorTests {
     @Test("A description has the resource, the message and the nodes that failed")
     func description() {
         let error = RedlockError(

@@ -1,8 +1,9 @@
 import Redlock
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-@Suite("The longest duration does not trap", .timeLimit(.minutes(1)))
+@Suite("The longest duration does not trap", .timeLimit(.minutes(1)), .throttled(.tasks))
 struct HugeDurationTests {
     private let huge = Duration.seconds(Int.max)
 

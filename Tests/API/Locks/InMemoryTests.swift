@@ -1,10 +1,11 @@
 import Redlock
 import RedlockPlatform
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
 /// The library on nodes in memory, with the machine's clock and with one that the test moves.
-@Suite("Nodes in memory")
+@Suite("Nodes in memory", .throttled(.tasks))
 struct InMemoryTests {
     private func make(
         _ count: Int = 5, keepsKeys: Bool = true, _ adjust: (inout Redlock.Configuration) -> Void = { _ in }

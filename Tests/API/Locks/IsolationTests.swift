@@ -1,10 +1,11 @@
 import Dispatch
 import Redlock
 import RedlockPlatform
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-@Suite("A body runs where its caller is", .timeLimit(.minutes(1)))
+@Suite("A body runs where its caller is", .timeLimit(.minutes(1)), .throttled(.tasks))
 struct IsolationTests {
     /// Not `Sendable`, as many connections to databases.
     private final class Connection {

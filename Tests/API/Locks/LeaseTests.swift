@@ -1,8 +1,9 @@
 import Redlock
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-@Suite("The renewal, loss and release of a lease", .timeLimit(.minutes(1)))
+@Suite("The renewal, loss and release of a lease", .timeLimit(.minutes(1)), .throttled(.tasks))
 struct LeaseTests {
     private let clock = ManualClock()
     private let nodes: InMemoryNodes

@@ -1,11 +1,13 @@
 import RedlockAdmin
 import RedlockPlatform
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
 @testable import Redlock
 
-@Suite struct LifetimeTests {
+@Suite(.throttled(.tasks))
+struct LifetimeTests {
     /// Sockets that do not exist, a port on which nobody listens, and one whose host needs a lookup.
     @Test(
         "A Redlock that was shut down is released from memory",

@@ -4,7 +4,8 @@ import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-@Suite struct LockKindTests {
+@Suite(.throttled(.tasks))
+struct LockKindTests {
     private let clock = ManualClock()
     private let redlock: Redlock
     private let ttl = Duration.seconds(10)

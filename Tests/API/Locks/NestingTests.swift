@@ -1,10 +1,11 @@
 import Redlock
 import RedlockAdmin
 import RedlockPlatform
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-@Suite("A task that asks for what it holds")
+@Suite("A task that asks for what it holds", .throttled(.tasks))
 struct NestingTests {
     @Test("is refused at once, however long it would wait")
     func refused() async throws {

@@ -1,7 +1,8 @@
 import Redlock
+import RedlockTestSupport
 import Testing
 
-@Suite("A list of nodes")
+@Suite("A list of nodes", .throttled(.tasks))
 struct NodeListTests {
     @Test(
         "is separated by commas or line breaks, and spaces around an entry are removed",

@@ -1,9 +1,10 @@
 import Redlock
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
 /// What docs/getting-started.md promises.
-@Suite("A lock with one server")
+@Suite("A lock with one server", .throttled(.tasks))
 struct OneServerTests {
     private let clock = ManualClock()
 

@@ -1,11 +1,12 @@
 import Redlock
 import RedlockAdmin
 import RedlockPlatform
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
 /// Values that users of the library make for their own tests. No `@testable`, because users do not have it either.
-@Suite("Values that a user's test can make")
+@Suite("Values that a user's test can make", .throttled(.tasks))
 struct PublicValueTests {
     @Test("the description of an error has its resource and its votes")
     func error() {

@@ -1,11 +1,13 @@
 import RedlockAdmin
 import RedlockPlatform
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
 @testable import Redlock
 
-@Suite struct ResourceTests {
+@Suite(.throttled(.tasks))
+struct ResourceTests {
     @Test("A name is stored as UTF-8")
     func utf8() {
         #expect(Resource("é").bytes == [0xc3, 0xa9])

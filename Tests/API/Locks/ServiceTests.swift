@@ -1,9 +1,10 @@
 import Redlock
 import RedlockPlatform
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-@Suite("What a service needs", .timeLimit(.minutes(1)))
+@Suite("What a service needs", .timeLimit(.minutes(1)), .throttled(.tasks))
 struct ServiceTests {
     /// Stands for a graceful shutdown.
     private struct Signal {

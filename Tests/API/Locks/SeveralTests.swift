@@ -1,9 +1,10 @@
 import Redlock
 import RedlockAdmin
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-@Suite("Several resources at once")
+@Suite("Several resources at once", .throttled(.tasks))
 struct SeveralTests {
     @Test("are the same resource in any order, and one alone is that resource")
     func order() {

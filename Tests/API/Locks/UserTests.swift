@@ -1,4 +1,5 @@
 import Redlock
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
@@ -22,7 +23,7 @@ actor Payments {
 }
 
 /// The tests of docs/guides/testing.md, which show how a service that locks is tested.
-@Suite("Tests of a service that locks")
+@Suite("Tests of a service that locks", .throttled(.tasks))
 struct UnitTests {
     @Test("a first try, as README.md has it")
     func firstTry() async throws {

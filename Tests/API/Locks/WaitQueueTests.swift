@@ -1,6 +1,7 @@
 import Redlock
 import RedlockAdmin
 import RedlockPlatform
+import RedlockTestSupport
 import RedlockTesting
 import Testing
 
@@ -71,7 +72,7 @@ private final class Scene: Sendable {
     }
 }
 
-@Suite("The line of a resource", .timeLimit(.minutes(1)))
+@Suite("The line of a resource", .timeLimit(.minutes(1)), .throttled(.tasks))
 struct WaitQueueTests {
     @Test("Processes get a lock in the order in which they came, and learn their places", arguments: [true, false])
     func order(watchesClocks: Bool) async throws {

@@ -2,12 +2,14 @@ import RedlockCore
 import RedlockIO
 import RedlockRedis
 import RedlockServers
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockBenchmarks
 
 /// The baselines send the same commands as the library, and nothing else.
-@Suite("The baselines of the bench") struct BaselineTests {
+@Suite("The baselines of the bench", .throttled(.servers))
+struct BaselineTests {
     private func formatted(_ operation: Command.Operation, _ key: String) -> String {
         var formatter = CommandFormatter()
         var bytes: [UInt8] = []

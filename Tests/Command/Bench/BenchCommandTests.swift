@@ -6,7 +6,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("redlock-bench")
+@Suite("redlock-bench", .throttled(.servers))
 struct BenchCommandTests {
     private func bench(_ arguments: String...) async throws -> Programs.Outcome {
         try await Programs.run([Programs.bench] + arguments)

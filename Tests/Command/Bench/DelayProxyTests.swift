@@ -5,7 +5,7 @@ import Testing
 
 @testable import RedlockBenchmarks
 
-@Suite("The delay proxy")
+@Suite("The delay proxy", .throttled(.servers))
 struct DelayProxyTests {
     @Test("relays commands and answers in order, with the delay in both directions")
     func relays() async throws {

@@ -1,8 +1,9 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockBenchmarks
 
-@Suite("Figures")
+@Suite("Figures", .throttled(.computation))
 struct FigureTests {
     private func samples(_ values: [Int64]) -> Samples {
         var samples = Samples()
@@ -84,7 +85,7 @@ struct FigureTests {
     }
 }
 
-@Suite("Options of the bench")
+@Suite("Options of the bench", .throttled(.computation))
 struct OptionTests {
     @Test("An option out of range or in conflict with another is named")
     func complaints() {

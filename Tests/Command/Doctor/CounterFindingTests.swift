@@ -1,9 +1,10 @@
 import RedlockCore
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockAdmin
 
-@Suite("Findings about fencing counters")
+@Suite("Findings about fencing counters", .throttled(.computation))
 struct CounterFindingTests {
     private static let (low, high) = (StoredCounter.number(5), StoredCounter.number(Limits.fencingProposal + 1))
 

@@ -1,11 +1,12 @@
 import RedlockCore
 import RedlockIO
 import RedlockRedis
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockAdmin
 
-@Suite("Findings about a set of nodes")
+@Suite("Findings about a set of nodes", .throttled(.servers))
 struct DiagnosisTests {
     /// Diagnoses nodes that are different servers on different hosts, except for the given changes.
     private static func diagnose(

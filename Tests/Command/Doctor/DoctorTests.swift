@@ -9,7 +9,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("redlock doctor")
+@Suite("redlock doctor", .throttled(.servers))
 struct DoctorTests {
     struct Report: Decodable {
         struct Security: Decodable {

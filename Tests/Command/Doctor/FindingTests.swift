@@ -1,10 +1,11 @@
 import RedlockCore
 import RedlockRedis
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockAdmin
 
-@Suite("Findings about one node")
+@Suite("Findings about one node", .throttled(.servers))
 struct FindingTests {
     struct Case: Sendable, CustomTestStringConvertible {
         let code: Finding.Code

@@ -1,9 +1,10 @@
 import RedlockCore
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockAdmin
 
-@Suite("The doctor on managed services")
+@Suite("The doctor on managed services", .throttled(.computation))
 struct ManagedServiceTests {
     private func verdict(_ change: (inout Answers) -> Void) -> Diagnosis.Verdict {
         let report = NodeReport(node: "a:1", host: "a", outcome: .success(healthy(change).report()))

@@ -1,4 +1,5 @@
 import RedlockNodeModel
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
@@ -8,7 +9,8 @@ let quorums = [1: 1, 2: 2, 3: 2, 4: 3, 5: 3, 6: 4, 7: 4]
 /// How many nodes must refuse or fail to put the quorum out of reach.
 let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
 
-@Suite struct AcquireTests {
+@Suite(.throttled(.computation))
+struct AcquireTests {
     @Test(
         "The answer to another verb grants nothing",
         arguments: [Answer.released, .tooLow(1), .clock(.zero)])

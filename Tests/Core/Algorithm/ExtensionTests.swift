@@ -1,9 +1,11 @@
 import RedlockNodeModel
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct ExtensionTests {
+@Suite(.throttled(.computation))
+struct ExtensionTests {
     @Test("A quorum extends the lease, counted from the start of the extension", arguments: 1...7)
     func quorum(nodes: Int) throws {
         let quorum = try #require(quorums[nodes])

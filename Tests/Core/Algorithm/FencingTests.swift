@@ -1,9 +1,11 @@
 import RedlockNodeModel
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct FencingTests {
+@Suite(.throttled(.computation))
+struct FencingTests {
     private func token(_ told: [Script.Told]) -> Int64? {
         guard told.count == 1, case .granted(_, let grant) = told[0] else { return nil }
         return grant.fencingToken

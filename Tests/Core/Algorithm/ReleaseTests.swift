@@ -1,9 +1,11 @@
 import RedlockNodeModel
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct ReleaseTests {
+@Suite(.throttled(.computation))
+struct ReleaseTests {
     @Test("A release is over when a quorum has confirmed it", arguments: 1...7)
     func releaseQuorum(nodes: Int) throws {
         let quorum = try #require(quorums[nodes])

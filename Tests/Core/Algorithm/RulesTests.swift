@@ -1,8 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct RulesTests {
+@Suite(.throttled(.computation))
+struct RulesTests {
 
     @Test("Any two quorums share a node, and no smaller quorum would", arguments: 1...Limits.nodes)
     func quorumSize(nodes: Int) {
@@ -43,7 +45,8 @@ import Testing
 
 }
 
-@Suite struct VoteTests {
+@Suite(.throttled(.computation))
+struct VoteTests {
     @Test("A later vote of a node replaces the earlier one")
     func laterVote() {
         var tally = Tally(nodes: 3)
@@ -105,7 +108,8 @@ extension RulesTests {
 }
 
 /// Quorums of one list of nodes, and of an old and a new one.
-@Suite struct QuorumTests {
+@Suite(.throttled(.computation))
+struct QuorumTests {
     private func set(_ nodes: Int...) -> NodeSet { nodes.reduce(into: NodeSet()) { $0.insert($1) } }
 
     /// Old: nodes 0 to 2. New: nodes 2 to 6.

@@ -1,10 +1,12 @@
 import RedlockAdmin
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// Decisions while the list of nodes changes: the old list has the nodes 0 to 2, and the new one 2 to 4.
-@Suite struct TwoListTests {
+@Suite(.throttled(.computation))
+struct TwoListTests {
     private static let lists = [set(0, 1, 2), set(2, 3, 4)]
 
     private static func set(_ nodes: Int...) -> NodeSet { nodes.reduce(into: NodeSet()) { $0.insert($1) } }

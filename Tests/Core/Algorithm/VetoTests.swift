@@ -1,8 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// Which nodes can defeat an attempt whose majority depends on a recovering node.
+@Suite(.throttled(.computation))
 struct VetoTests {
     /// Why node 2 gives no vote.
     enum Absence: CaseIterable {

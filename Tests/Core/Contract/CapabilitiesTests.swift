@@ -1,8 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct CapabilitiesTests {
+@Suite(.throttled(.computation))
+struct CapabilitiesTests {
     private static let stores = [Capabilities.redis, .postgreSQL, .mariaDB, .etcd]
 
     @Test("Only etcd has no wall clock to read")

@@ -1,8 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite("Several names at once") struct NameListTests {
+@Suite("Several names at once", .throttled(.computation))
+struct NameListTests {
     @Test("A key with several names has them back, whatever bytes they have", arguments: [1, 2, 255, 256, 1_024])
     func names(length: Int) {
         let names = (0..<32).map { [UInt8](repeating: UInt8($0), count: length) }

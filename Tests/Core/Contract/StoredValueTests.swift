@@ -1,9 +1,11 @@
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct StoredValueTests {
+@Suite(.throttled(.computation))
+struct StoredValueTests {
     private func value(_ text: String) -> StoredValue { StoredValue([UInt8](text.utf8)) }
 
     @Test("an owner ID is read from its digits")

@@ -1,9 +1,11 @@
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct TokenTests {
+@Suite(.throttled(.computation))
+struct TokenTests {
     private func text(_ ownerID: OwnerID) -> String {
         var bytes: [UInt8] = []
         ownerID.write(to: &bytes)
@@ -57,7 +59,8 @@ import Testing
     }
 }
 
-@Suite struct NodeSetTests {
+@Suite(.throttled(.computation))
+struct NodeSetTests {
     @Test("A node set behaves like a set, in the order of the nodes")
     func nodeSet() {
         var generator = SplitMix64(seed: 4)
@@ -96,7 +99,8 @@ import Testing
     }
 }
 
-@Suite struct TimeTests {
+@Suite(.throttled(.computation))
+struct TimeTests {
     @Test("Microseconds, milliseconds and seconds convert to nanoseconds")
     func units() {
         #expect(Nanoseconds.microseconds(3).count == 3_000)

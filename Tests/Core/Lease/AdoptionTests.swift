@@ -1,9 +1,11 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// Leases that pass from one process to another.
-@Suite struct AdoptionTests {
+@Suite(.throttled(.computation))
+struct AdoptionTests {
     private func serve(_ script: Script) { for node in 0..<script.nodeCount { script.serve(node) } }
 
     /// A lease whose keys are on all nodes.

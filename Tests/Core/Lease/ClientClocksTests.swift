@@ -1,8 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// A client whose wall clock gains on its boot clock.
+@Suite(.throttled(.computation))
 struct ClientClocksTests {
     private static func play(_ script: (Script, LockID) throws -> Void, autoRenew: Bool = false) rethrows {
         try RedlockCoreTests.play(nodes: 3, { $0.watchesClocks = true }) { stage in

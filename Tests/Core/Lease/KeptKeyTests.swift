@@ -1,11 +1,13 @@
 import RedlockAdmin
 import RedlockNodeModel
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// Minimum holds, and answers of one node that must not decide alone.
-@Suite struct KeptKeyTests {
+@Suite(.throttled(.computation))
+struct KeptKeyTests {
     private static let hour = Nanoseconds.seconds(3_600)
 
     private func hold(_ script: Script, atLeast: Nanoseconds = hour, beginsWork: Bool = true) -> LockID {

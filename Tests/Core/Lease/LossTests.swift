@@ -1,8 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct LossTests {
+@Suite(.throttled(.computation))
+struct LossTests {
     @Test(
         "A loss is reported ahead of the end of validity, by the loss margin",
         arguments: [

@@ -1,9 +1,11 @@
 import RedlockNodeModel
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// Keys that disappear before they expire, because a clock went forward and back between two probes.
+@Suite(.throttled(.computation))
 struct LostKeyTests {
     private static func play(
         nodes: Int = 5, lossMargin: Nanoseconds? = nil, watchesClocks: Bool = true, script: (Script) throws -> Void

@@ -1,10 +1,12 @@
 import RedlockNodeModel
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// What a process reports after it did not run for a while.
-@Suite struct PauseTests {
+@Suite(.throttled(.computation))
+struct PauseTests {
     private func loss(_ script: Script) -> Loss? {
         for case .lost(_, let loss) in script.told { return loss }
         return nil

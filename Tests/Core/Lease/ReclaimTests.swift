@@ -1,9 +1,11 @@
 import RedlockNodeModel
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// How a holder keeps its lock on nodes that have lost data, and how it leaves a deposed primary.
+@Suite(.throttled(.computation))
 struct ReclaimTests {
     /// Plays a script to the holder of a lease of 10 s that renews itself.
     private func play(

@@ -1,9 +1,11 @@
 import RedlockNodeModel
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct RepairTests {
+@Suite(.throttled(.computation))
+struct RepairTests {
     /// Node 4 is unreachable when the lock is acquired; the other four of five grant.
     private func holdWithoutNode4(_ script: Script, autoRenew: Bool = false) -> LockID {
         for node in 0..<4 { script.connected(node) }

@@ -1,9 +1,11 @@
 import RedlockNodeModel
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct RiskTests {
+@Suite(.throttled(.computation))
+struct RiskTests {
     private func risk(_ news: Script.RiskNews?) -> Risk? {
         if case .atRisk(let report) = news { report.risk } else { nil }
     }

@@ -1,9 +1,11 @@
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct LimitsTests {
+@Suite(.throttled(.computation))
+struct LimitsTests {
     private var context: Context { Context(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 1))) }
     private let acquire = Command(.verb(.acquire(milliseconds: 1_000)), key: [1], ownerID: OwnerID(number: 1))
     private let release = Command(.verb(.release()), key: [1], ownerID: OwnerID(number: 1))

@@ -1,9 +1,11 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// More requests than the nodes answer at once, and a process that is late.
-@Suite struct LoadTests {
+@Suite(.throttled(.computation))
+struct LoadTests {
     private func narrow(_ parameters: inout Parameters) { parameters.inFlightLimit = 1...1 }
 
     private func names(_ commands: [Command]) -> [String] { commands.map { String(decoding: $0.key, as: UTF8.self) } }

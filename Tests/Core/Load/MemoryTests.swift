@@ -1,9 +1,11 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// What the engine keeps after requests have ended. A service runs for months.
-@Suite struct MemoryTests {
+@Suite(.throttled(.computation))
+struct MemoryTests {
     @Test("Resources that were used once leave nothing behind")
     func names() {
         play(nodes: 1) { script in

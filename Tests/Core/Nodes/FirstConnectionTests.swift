@@ -1,8 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// Requests that arrive before the first connection.
+@Suite(.throttled(.computation))
 struct FirstConnectionTests {
     @Test(
         "The first attempt waits for the first connection, and the node timeout begins then", arguments: [false, true])

@@ -1,10 +1,12 @@
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// The subscription connection of one node.
-@Suite struct ListenerTests {
+@Suite(.throttled(.computation))
+struct ListenerTests {
     private static let policy = Policy(Parameters(nodes: 1))
     private let connection = ConnectionID(number: 1)
 

@@ -1,11 +1,13 @@
 import RedlockNodeModel
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// The life of a connection, as the engine manages it.
-@Suite struct ConnectionTests {
+@Suite(.throttled(.computation))
+struct ConnectionTests {
     private func retryDelay(_ script: Script) -> Nanoseconds? {
         guard script.connection(0) == nil else { return nil }
         let nodes = script.engine.nodes
@@ -330,7 +332,8 @@ import Testing
 
 // MARK: - Reports of an outage
 
-@Suite struct OutageTests {
+@Suite(.throttled(.computation))
+struct OutageTests {
     /// What was reported about node 0: the reasons of its outages, and "connected".
     private func told(_ script: Script) -> [String] {
         script.reports.compactMap { report in
@@ -412,7 +415,8 @@ import Testing
 
 // MARK: - Before the connection is up
 
-@Suite struct QueuedCommandTests {
+@Suite(.throttled(.computation))
+struct QueuedCommandTests {
     @Test("Commands wait for a connection that is being established")
     func waitForConnection() {
         play(nodes: 1, connected: false) { script in
@@ -544,7 +548,8 @@ import Testing
 
 // MARK: - Slow and silent nodes
 
-@Suite struct StalledNodeTests {
+@Suite(.throttled(.computation))
+struct StalledNodeTests {
     @Test("A stalled node is not asked again until it answers")
     func stalledNode() {
         play(nodes: 3) { script in
@@ -712,7 +717,8 @@ import Testing
 
 // MARK: - Owed releases
 
-@Suite struct OwedReleaseTests {
+@Suite(.throttled(.computation))
+struct OwedReleaseTests {
     @Test("Unsent releases go first on the next connection")
     func owedReleases() {
         play(nodes: 3) { script in
@@ -839,7 +845,8 @@ import Testing
 
 // MARK: - Scripts that a node does not know
 
-@Suite struct UnknownScriptTests {
+@Suite(.throttled(.computation))
+struct UnknownScriptTests {
     private let unknown = Answer.error("NOSCRIPT No matching script. Please use EVAL.")
 
     @Test("A node that does not know a script gets its source")

@@ -1,8 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// How a release reaches the server that takes over.
+@Suite(.throttled(.computation))
 struct RecentWriteTests {
     /// Plays a script to a holder, on a primary with one replica.
     private func play(script: (Script, LockID) -> Void) {

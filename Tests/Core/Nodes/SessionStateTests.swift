@@ -1,10 +1,12 @@
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// The session and the clock watch of one node, without an engine. Times are milliseconds.
-@Suite struct SessionStateTests {
+@Suite(.throttled(.computation))
+struct SessionStateTests {
     private static let connection = ConnectionID(number: 1)
     private var parameters = Parameters(nodes: 1)
 
@@ -52,13 +54,6 @@ import Testing
         for _ in 0..<2 { _ = session.submit(entry()) }
         for time in [0, delay] { _ = session.takeAnswered(at: at(time)) }
         #expect(session.inFlight.limit.size == (delay < 25 ? 3 : 2))
-    }
-
-    @Test("A node counts as slow from when its time-out is noticed")
-    func slowFromNow() {
-        var session = connected()
-        _ = session.submit(entry())
-        _ = session.handleTimer(at: at(900), isHolding: false, receivedUntil: instant(100))
     }
 
     @Test("A slow reading of a clock is fresh from its answer, and counts as made half-way")
@@ -137,5 +132,15 @@ import Testing
         _ = session.submit(entry())
         if isStalled { _ = session.handleTimer(at: at(100), isHolding: false) }
         #expect((session.probeIfDue(at: at(1_000)) == nil) == isStalled)
+    }
+
+    @Test(
+        "A node is stalled once a command has timed out, but not while its answer may be unread",
+        arguments: [99, 100] as [Int64])
+    func stalledAtTimeout(receivedUntil: Int64) {
+        var session = connected()
+        _ = session.submit(entry())
+        _ = session.handleTimer(at: at(900), isHolding: false, receivedUntil: instant(receivedUntil))
+        #expect(session.isStalled == (receivedUntil == 100))
     }
 }

@@ -1,8 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// Dials that take longer than the connect timeout of 2 s.
+@Suite(.throttled(.computation))
 struct SlowDialTests {
     private func play(on stores: [Capabilities] = [.postgreSQL], script: (Script) -> Void) {
         QuarantineTests.play(nodes: stores.count) {

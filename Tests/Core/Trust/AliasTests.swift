@@ -1,9 +1,11 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// Nodes that are different names of one server.
-@Suite("Aliases") struct AliasTests {
+@Suite("Aliases", .throttled(.computation))
+struct AliasTests {
     private static let recovery = Nanoseconds.seconds(60)
 
     /// Nodes 0 and 1 are one server, node 2 is another.

@@ -1,8 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// What holders and new requests do when a node's clock gains.
+@Suite(.throttled(.computation))
 struct ClockCorrectionTests {
     /// What a clock may gain in the second between two readings.
     private static let allowance = Nanoseconds.microseconds(10_102)

@@ -1,10 +1,12 @@
 import RedlockNodeModel
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// Nodes whose wall clocks are set forward or run too fast.
+@Suite(.throttled(.computation))
 struct ClockWatchTests {
     private static func play(nodes: Int = 3, script: (Script) throws -> Void) rethrows {
         try RedlockCoreTests.play(nodes: nodes, { $0.watchesClocks = true }, script: script)

@@ -1,8 +1,9 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite("What a client concludes from a node's record")
+@Suite("What a client concludes from a node's record", .throttled(.computation))
 struct NodeMemoryTests {
     private let policy = {
         var parameters = Parameters(nodes: 1)

@@ -1,8 +1,9 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite("Which votes of a node count")
+@Suite("Which votes of a node count", .throttled(.computation))
 final class NodeTrustTests {
     private var parameters = Parameters(nodes: 2)
     private var trust = NodeTrust(node: 1)

@@ -1,9 +1,11 @@
 import RedlockNodeModel
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// When a node that may have lost locks grants again, and how its record lets clients agree on that.
+@Suite(.throttled(.computation))
 struct QuarantineTests {
     /// The quarantine of a request.
     static let length = Nanoseconds.seconds(3)

@@ -1,9 +1,11 @@
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct BackoffTests {
+@Suite(.throttled(.computation))
+struct BackoffTests {
     @Test(
         "After split votes, the range of the pause grows exponentially from the round trip, up to its limit",
         arguments: [(1, 0), (2, 30), (3, 150), (4, 500)] as [(UInt8, Int64)])

@@ -1,8 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// "Held" takes precedence over "quarantined".
+@Suite(.throttled(.computation))
 struct HolderLookupTests {
     /// All nodes have just restarted.
     private func play(nodes: Int = 1, script: (Script) -> Void) {

@@ -1,8 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// How requests wait for a reconnect and a quarantine, and when they stop doing so.
+@Suite(.throttled(.computation))
 struct InterruptionTests {
     private func play(nodes: Int = 1, script: (Script) -> Void) {
         QuarantineTests.play(nodes: nodes, { $0.reconnectWait = .seconds(2) }) {

@@ -1,10 +1,12 @@
 import RedlockNodeModel
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// Several requests of one process for the same resource contend as one, and are served in order.
-@Suite struct OneContenderTests {
+@Suite(.throttled(.computation))
+struct OneContenderTests {
     private func isGranted(_ lock: LockID, _ script: Script) -> Bool {
         script.told.contains { if case .granted(lock, _) = $0 { true } else { false } }
     }
@@ -225,7 +227,8 @@ import Testing
     }
 }
 
-@Suite struct ResourceKeyTests {
+@Suite(.throttled(.computation))
+struct ResourceKeyTests {
     @Test("Every byte of a name counts for equality and for the hash")
     func resourceKey() {
         var bytes: [UInt8] = []

@@ -1,9 +1,11 @@
 import RedlockNodeModel
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite struct RetryTests {
+@Suite(.throttled(.computation))
+struct RetryTests {
     /// The time of the next attempt in the latest refusal report; nil if that refusal was final.
     private func announced(_ script: Script) -> Instant? {
         for report in script.reports.reversed() {

@@ -1,9 +1,11 @@
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite("The queue of waiters") struct WaiterQueueTests {
+@Suite("The queue of waiters", .throttled(.computation))
+struct WaiterQueueTests {
     @Test("behaves like an array for random joins and departures", arguments: 0..<20)
     func agrees(seed: UInt64) {
         var random = SplitMix64(seed: seed)

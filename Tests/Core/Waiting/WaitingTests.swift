@@ -5,7 +5,8 @@ import Testing
 @testable import RedlockCore
 
 /// When a waiter tries again: after a notification, after the holder's keys expire, and after the fallback delay.
-@Suite struct WaitingTests {
+@Suite(.throttled(.computation))
+struct WaitingTests {
     private let contend = Command.Operation.verb(.acquire(milliseconds: 10_000, .contended))
 
     private func attempts(_ script: Script) -> Int { script.asked[0] }

@@ -14,7 +14,7 @@ struct ComposeCluster {
 
     /// The compose program and its options; empty if there is no cluster.
     private static let command: [String] = {
-        guard let value = unsafe getenv("REDLOCK_COMPOSE") else { return [] }
+        guard let value = unsafe getenv("REDLOCK_TEST_COMPOSE") else { return [] }
         return unsafe String(cString: value).split(separator: " ").map { String($0) }
     }()
 

@@ -6,7 +6,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// The lock on five containers that are killed, paused, restarted and disconnected.
-@Suite("The compose cluster", .serialized, .enabled(if: ComposeCluster.isThere))
+@Suite("The compose cluster", .serialized, .enabled(if: ComposeCluster.isThere), .throttled(.servers))
 struct ComposeTests {
     private let cluster = ComposeCluster()
     private static let minority = 1...2

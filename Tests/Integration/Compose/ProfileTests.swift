@@ -5,7 +5,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("The compose profiles", .serialized, .enabled(if: ComposeCluster.isThere))
+@Suite("The compose profiles", .serialized, .enabled(if: ComposeCluster.isThere), .throttled(.servers))
 struct ProfileComposeTests {
     @Test(
         "A holder keeps its lock, and a rival stays out, when the primary is killed",

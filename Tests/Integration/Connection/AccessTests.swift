@@ -1,12 +1,13 @@
 import Redlock
 import RedlockPlatform
 import RedlockServers
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockIntegrationSupport
 
 /// The permissions that docs/operations/checklist.md recommends: they are enough, and each one is needed.
-@Suite("Access permissions")
+@Suite("Access permissions", .throttled(.servers))
 struct AccessTests {
     /// The line of an ACL file, as the page shows it: `user redlock on >PASSWORD …`.
     private static let rules: [String] = {

@@ -5,7 +5,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("Connecting to a node")
+@Suite("Connecting to a node", .throttled(.servers))
 struct ConnectionTests {
     private func expectLock(_ url: String, refuses wrong: [String] = []) async throws {
         let redlock = try Redlock.forTest([url])

@@ -10,7 +10,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// Passwords that change while a client runs.
-@Suite("Credentials that change", .timeLimit(.minutes(3)))
+@Suite("Credentials that change", .timeLimit(.minutes(3)), .throttled(.servers))
 struct CredentialTests {
     private struct Unexpected: Error {}
 

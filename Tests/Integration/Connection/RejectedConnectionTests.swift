@@ -7,7 +7,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// Nodes that answer but give no locks, and what a client reports about them.
-@Suite("Nodes that turn a client away")
+@Suite("Nodes that turn a client away", .throttled(.servers))
 struct RejectedConnectionTests {
     private static let info = """
         run_id:a\r\nuptime_in_seconds:500000\r\nloading:0\r\naof_enabled:0\r\nrole:master\r\n

@@ -15,7 +15,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// What holds for etcd alone, beyond what holds for all nodes.
-@Suite("A node that is an etcd cluster", .timeLimit(.minutes(2)))
+@Suite("A node that is an etcd cluster", .timeLimit(.minutes(2)), .throttled(.servers))
 struct EtcdTests {
     private static let ttl = Duration.seconds(60)
 

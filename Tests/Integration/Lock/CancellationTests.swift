@@ -5,7 +5,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("Cancellation leaves no key and does not block the caller")
+@Suite("Cancellation leaves no key and does not block the caller", .throttled(.servers))
 struct CancellationTests {
     private func expectCancelled(_ task: Task<Lease, any Error>) async {
         await #expect(throws: CancellationError.self) { try await task.value }

@@ -6,7 +6,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// Processes that live for one lock, and nodes that answer late.
-@Suite("A short process and a slow node", .timeLimit(.minutes(3)))
+@Suite("A short process and a slow node", .timeLimit(.minutes(3)), .throttled(.servers))
 struct DistanceTests {
     /// One node behind a proxy.
     private struct Scene {

@@ -64,7 +64,7 @@ enum Fault: Sendable, CaseIterable, CustomTestStringConvertible {
     }
 }
 
-@Suite("Faulty nodes")
+@Suite("Faulty nodes", .throttled(.servers))
 struct FaultTests {
     /// Five nodes, of which the first `count` are faulty from the start. Keep the servers until the end of the test.
     private func nodes(

@@ -1,12 +1,13 @@
 import Redlock
 import RedlockHost
 import RedlockServers
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockIntegrationSupport
 
 /// Runs the examples of docs/guides/fencing.md as printed: each refuses a token that is lower than one it has seen.
-@Suite("Resources that check a fencing token")
+@Suite("Resources that check a fencing token", .throttled(.servers))
 struct FencedResourceTests {
     /// The last code block in this language on the page.
     private func example(_ language: String) throws -> String {

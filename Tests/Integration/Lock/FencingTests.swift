@@ -7,7 +7,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("Fencing tokens")
+@Suite("Fencing tokens", .throttled(.servers))
 struct FencingTests {
     private static let highestToken: Int64 = (1 << 52) + (1 << 51)
 

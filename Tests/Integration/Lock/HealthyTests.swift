@@ -5,7 +5,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("Five healthy nodes")
+@Suite("Five healthy nodes", .throttled(.servers))
 struct HealthyTests {
     @Test("An acquire is one SET on every node, with one owner ID and the requested TTL")
     func oneRoundTrip() async throws {

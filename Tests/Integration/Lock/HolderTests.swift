@@ -1,12 +1,13 @@
 import Redlock
 import RedlockPlatform
 import RedlockServers
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockIntegrationSupport
 
 /// What nodes say about who holds a lock.
-@Suite("The name of a holder")
+@Suite("The name of a holder", .throttled(.servers))
 struct HolderTests {
     private func host() -> String {
         var name = [CChar](repeating: 0, count: 256)

@@ -8,7 +8,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("Jobs are the same on every store", .timeLimit(.minutes(5)))
+@Suite("Jobs are the same on every store", .timeLimit(.minutes(5)), .throttled(.servers))
 struct JobStoreTests {
     @Test("The caller is told of a success that could not be stored")
     func successNotStored() async throws {

@@ -9,7 +9,7 @@ import Testing
 /// All kinds of locks, in several processes, while nodes fail.
 @Suite(
     "Locks of all kinds while nodes fail", .timeLimit(.minutes(10)),
-    .slow("each fault lasts while eight processes lock"))
+    .slowGuarantee("each fault lasts while eight processes lock"), .throttled(.servers))
 struct KindFaultTests {
     @Test("Eight processes and a client that follows the documentation never hold a lock that another holds")
     func chaos() async throws {

@@ -5,7 +5,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("Loss", .timeLimit(.minutes(1)))
+@Suite("Loss", .timeLimit(.minutes(1)), .throttled(.servers))
 struct LossTests {
     @Test(
         "If a majority dies, the body is cancelled before the validity ends, and the error has the votes",

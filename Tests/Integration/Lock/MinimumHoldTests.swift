@@ -7,7 +7,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("A minimum hold")
+@Suite("A minimum hold", .throttled(.servers))
 struct MinimumHoldTests {
 
     @Test("The release leaves the rest of the minimum hold, which keeps other clients out", arguments: Store.links)

@@ -8,7 +8,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// Changes of the list of nodes while clients run, in the steps of docs/operations/maintenance.md.
-@Suite("A change of the list of nodes")
+@Suite("A change of the list of nodes", .throttled(.servers))
 struct NodeChangeTests {
     /// A number to which clients add 1 under the lock. If two clients do that at the same time, an addition is lost.
     private struct Sum: Sendable {

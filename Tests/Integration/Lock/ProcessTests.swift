@@ -7,7 +7,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("Several processes")
+@Suite("Several processes", .throttled(.servers))
 struct ProcessTests {
     @Test(
         "100 tasks in three processes each add 1 under the lock, and no addition is lost", .timeLimit(.minutes(5)))

@@ -6,7 +6,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("New requests on nodes that may have lost locks")
+@Suite("New requests on nodes that may have lost locks", .throttled(.servers))
 struct QuarantineTests {
     @Test(
         "A node that has just started has no vote, and an event says why",

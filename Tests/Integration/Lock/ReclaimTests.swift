@@ -7,7 +7,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// The leases are long, so that only a reclaim on reconnecting can bring their keys back in time.
-@Suite("Holders on nodes that have lost locks")
+@Suite("Holders on nodes that have lost locks", .throttled(.servers))
 struct ReclaimTests {
     private static let ttl = Duration.seconds(3_600)
 

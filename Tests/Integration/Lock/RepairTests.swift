@@ -6,7 +6,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("Repair")
+@Suite("Repair", .throttled(.servers))
 struct RepairTests {
     /// Short enough that repair tries a node again soon, and long enough for a busy machine.
     private static let nodeTimeout = Duration.seconds(2)

@@ -7,7 +7,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("Several resources at once")
+@Suite("Several resources at once", .throttled(.servers))
 struct SeveralTests {
     @Test("Processes that want overlapping names in any order all get their turn, and none is beside another")
     func ring() async throws {

@@ -33,7 +33,7 @@ private final class Room: Sendable {
     }
 }
 
-@Suite("Readers and writers")
+@Suite("Readers and writers", .throttled(.servers))
 struct SharedLockTests {
     private static func shutDown(_ redlocks: Redlock...) async {
         for redlock in redlocks { await redlock.shutdown() }
@@ -141,7 +141,7 @@ struct SharedLockTests {
     }
 }
 
-@Suite("Permits")
+@Suite("Permits", .throttled(.servers))
 struct PermitTests {
     @Test("Of two permits, two are held, and a third client waits for one", arguments: Store.all)
     func two(store: Store) async throws {

@@ -8,7 +8,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// Processes that are stopped after the grant, before they start the work that needs the lock.
-@Suite("Start under the lock")
+@Suite("Start under the lock", .throttled(.servers))
 struct StartTests {
 
     /// Waits until the process is stopped and its keys have expired.

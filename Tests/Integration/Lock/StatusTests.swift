@@ -9,7 +9,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// `redlock.status(of:)` and `redlock status`.
-@Suite("Who holds a lock")
+@Suite("Who holds a lock", .throttled(.servers))
 struct StatusTests {
     @Test("a held lock has a holder, a time and a fencing token on every node", arguments: Store.links)
     func held(on store: Store) async throws {

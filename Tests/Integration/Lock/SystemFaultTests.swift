@@ -6,7 +6,9 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// The driver, the event loop, connections and the parser, on a system that Tests/Shims/fault.c disturbs.
-@Suite("System calls that fail, or do only a part", .timeLimit(.minutes(5)), .disabled(if: Sanitizer.isActive))
+@Suite(
+    "System calls that fail, or do only a part", .timeLimit(.minutes(5)), .disabled(if: Sanitizer.isActive),
+    .throttled(.servers))
 struct SystemFaultTests {
     /// Lets three processes add 1 under the lock, 20 times each. Returns the faults that were made, and all other lines.
     private func count(on cluster: LocalCluster, seed: UInt64, settings: [String] = []) async throws

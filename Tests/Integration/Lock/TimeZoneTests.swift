@@ -1,9 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import Redlock
 @testable import RedlockIntegrationSupport
 
-@Suite("Time zones")
+@Suite("Time zones", .throttled(.servers))
 struct TimeZoneTests {
     /// The files have a table until 2037 at most, and a rule after that.
     @Test(

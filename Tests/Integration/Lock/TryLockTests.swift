@@ -1,10 +1,11 @@
 import Redlock
 import RedlockServers
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("A request that does not wait")
+@Suite("A request that does not wait", .throttled(.servers))
 struct TryLockTests {
     @Test("tryLock returns a lease, or nil while another client holds the lock", arguments: Store.all)
     func tryLock(on store: Store) async throws {

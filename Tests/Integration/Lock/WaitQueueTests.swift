@@ -9,7 +9,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("Wait queues and crowds on real servers")
+@Suite("Wait queues and crowds on real servers", .throttled(.servers))
 struct WaitQueueTests {
     /// Puts a writer into the queue that will never come. Times are in seconds.
     private func plant(_ cluster: LocalCluster, number: Int = 1, endingIn end: Int, length: Int) {

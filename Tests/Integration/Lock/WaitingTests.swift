@@ -8,7 +8,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// Waiting on real servers. The fallback delay is set to minutes, so a test that needed it would not end in time.
-@Suite("Waiting", .timeLimit(.minutes(3)))
+@Suite("Waiting", .timeLimit(.minutes(3)), .throttled(.servers))
 struct WaitingTests {
     private static let ttl = Duration.seconds(60)
     private static let wait = Duration.seconds(3_000)

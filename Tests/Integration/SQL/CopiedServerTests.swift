@@ -8,7 +8,9 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// More ways in which a server gets the data of another one. All clients are new.
-@Suite("A SQL server with the data of another", .slow("each test has two servers"), .timeLimit(.minutes(4)))
+@Suite(
+    "A SQL server with the data of another", .slow("each test has two servers"), .timeLimit(.minutes(4)),
+    .throttled(.servers))
 struct CopiedServerTests {
     /// Starts a server on the backup of another one, and returns what a client is told.
     private func answer(of target: any SQLTestServer, onBackUpOf source: any SQLTestServer) async throws -> String {

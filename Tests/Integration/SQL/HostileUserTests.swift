@@ -7,7 +7,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// The user `poor` has no permission on the table of the locks, and tries to change what clients do.
-@Suite("Another user of the same database", .timeLimit(.minutes(4)))
+@Suite("Another user of the same database", .timeLimit(.minutes(4)), .throttled(.servers))
 struct HostileUserTests {
     #if PostgreSQL
     /// Statements that make a table which looks like ours. Whoever writes to it gives `poor` a secret.

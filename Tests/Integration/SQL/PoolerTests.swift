@@ -7,7 +7,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// PostgreSQL servers that locks share with other programs.
-@Suite("Locks as guests of a PostgreSQL server", .timeLimit(.minutes(2)))
+@Suite("Locks as guests of a PostgreSQL server", .timeLimit(.minutes(2)), .throttled(.servers))
 struct PoolerTests {
     private static let ttl = Duration.seconds(60)
 

@@ -7,7 +7,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("A PostgreSQL URL with several hosts", .timeLimit(.minutes(3)))
+@Suite("A PostgreSQL URL with several hosts", .timeLimit(.minutes(3)), .throttled(.servers))
 struct SeveralHostsTests {
     @Test("clients do not go back to a former PostgreSQL primary, even while its successor is down")
     func formerPrimary() async throws {

@@ -8,7 +8,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// Servers that end and hang while clients contend.
-@Suite("Servers of other stores that fail", .timeLimit(.minutes(5)))
+@Suite("Servers of other stores that fail", .timeLimit(.minutes(5)), .throttled(.servers))
 struct StoreFaultTests {
     private static let ttl = Duration.seconds(10)
 
@@ -74,7 +74,7 @@ struct StoreFaultTests {
 #endif
 
 #if PostgreSQL || MySQL
-@Suite("Failover of SQL servers", .timeLimit(.minutes(2)))
+@Suite("Failover of SQL servers", .timeLimit(.minutes(2)), .throttled(.servers))
 struct SQLFaultTests {
     private static let ttl = Duration.seconds(10)
 

@@ -8,7 +8,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// What administrators do to databases, and that none of it makes two holders.
-@Suite("A database that is not what it was", .timeLimit(.minutes(4)))
+@Suite("A database that is not what it was", .timeLimit(.minutes(4)), .throttled(.servers))
 struct StoreIdentityTests {
     @Test(
         "A store that was declared empty grants at once, and a restart delays nobody and ends no lock",
@@ -99,7 +99,7 @@ struct StoreIdentityTests {
 }
 
 #if PostgreSQL || MySQL
-@Suite("A SQL server that is not what it was", .timeLimit(.minutes(4)))
+@Suite("A SQL server that is not what it was", .timeLimit(.minutes(4)), .throttled(.servers))
 struct SQLIdentityTests {
     @Test("An application's DATABASE_URL can be pasted", arguments: SQLStore.allCases)
     func pasted(on store: SQLStore) async throws {
@@ -164,7 +164,7 @@ struct SQLIdentityTests {
 #endif
 
 #if PostgreSQL
-@Suite("Roles, schemas and copies of PostgreSQL", .timeLimit(.minutes(4)))
+@Suite("Roles, schemas and copies of PostgreSQL", .timeLimit(.minutes(4)), .throttled(.servers))
 struct PostgreSQLIdentityTests {
     private static let ttl = Duration.seconds(60)
 
@@ -249,7 +249,7 @@ struct PostgreSQLIdentityTests {
 #endif
 
 #if Etcd
-@Suite("An etcd cluster that is not what it was", .timeLimit(.minutes(4)))
+@Suite("An etcd cluster that is not what it was", .timeLimit(.minutes(4)), .throttled(.servers))
 struct EtcdIdentityTests {
     @Test("Two members in two URLs have one vote, and two clusters in one URL have none")
     func members() async throws {

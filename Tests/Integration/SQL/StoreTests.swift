@@ -15,7 +15,7 @@ import Testing
 #endif
 
 /// What holds for one node of any other store than Redis, beyond what holds for all nodes.
-@Suite("A node of another store", .timeLimit(.minutes(4)))
+@Suite("A node of another store", .timeLimit(.minutes(4)), .throttled(.servers))
 struct OtherStoreTests {
     private static let ttl = Duration.seconds(60)
 
@@ -147,7 +147,7 @@ struct OtherStoreTests {
 
 #if PostgreSQL || MySQL
 /// What holds for one SQL server, beyond what holds for all nodes.
-@Suite("A node that is a SQL server", .timeLimit(.minutes(4)))
+@Suite("A node that is a SQL server", .timeLimit(.minutes(4)), .throttled(.servers))
 struct SQLNodeTests {
     private static let ttl = Duration.seconds(60)
 
@@ -366,7 +366,7 @@ struct SQLNodeTests {
 }
 
 /// Each state of a server in which it gives no locks, and the words for it.
-@Suite("A SQL server that gives no locks says why", .timeLimit(.minutes(2)))
+@Suite("A SQL server that gives no locks says why", .timeLimit(.minutes(2)), .throttled(.servers))
 struct SQLFailureTests {
     struct Case: Sendable, CustomTestStringConvertible {
         let store: SQLStore

@@ -6,9 +6,18 @@ import Testing
 
 /// The programs that this package builds.
 enum Programs {
-    /// REDLOCK_PROGRAM names another build of it, such as the optimised one.
-    static let redlock = environmentVariable("REDLOCK_PROGRAM") ?? "\(buildFolder)/redlock"
+    /// REDLOCK_TEST_PROGRAM names another build of it, such as the optimised one.
+    static let redlock = environmentVariable("REDLOCK_TEST_PROGRAM") ?? "\(linkToBuildFolder)/redlock"
     static let bench = "\(buildFolder)/redlock-bench"
+
+    /// Tests write the command into lines for shells, so its path must not have the spaces that a checkout may have.
+    private static let linkToBuildFolder: String = {
+        // The reaper removes the folder when this process ends.
+        guard let folder = Folder.makeTemporary("redlock-tests", in: "/tmp"), (try? Reaper(folder: folder)) != nil,
+            unsafe chmod(folder, 0o755) == 0, unsafe symlink(buildFolder, "\(folder)/build") == 0
+        else { fatalError("cannot make a link in /tmp: \(describeError(errno))") }
+        return "\(folder)/build"
+    }()
 
     /// Compiles a file of Tests/Shims into the build folder, and returns the path to preload.
     static func shim(_ name: String) async throws -> String {

@@ -33,8 +33,8 @@ extension LocalNode {
 }
 
 enum Faults {
-    /// How many faults a test causes. `REDLOCK_FAULTS=60` makes it run for a minute or more.
-    static let count = unsafe getenv("REDLOCK_FAULTS").flatMap { unsafe Int(String(cString: $0)) } ?? 6
+    /// How many faults a test causes. `REDLOCK_TEST_FAULTS=60` makes it run for a minute or more.
+    static let count = unsafe getenv("REDLOCK_TEST_FAULTS").flatMap { unsafe Int(String(cString: $0)) } ?? 6
 }
 
 /// Records the events of a coordinator, and lets a test wait for one.

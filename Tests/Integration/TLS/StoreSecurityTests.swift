@@ -7,7 +7,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// TLSTests has the same for Redis, and URLSecurityTests shows that each option's other spellings mean the same.
-@Suite("A security option of a URL is honoured or refused", .timeLimit(.minutes(5)))
+@Suite("A security option of a URL is honoured or refused", .timeLimit(.minutes(5)), .throttled(.servers))
 struct StoreSecurityTests {
     private let folder: TemporaryFolder
     private let authority: String

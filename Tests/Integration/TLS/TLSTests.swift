@@ -9,7 +9,7 @@ import Testing
 
 #if TLS
 /// Nodes that speak TLS. The tests need the package trait TLS and the program openssl.
-@Suite("TLS")
+@Suite("TLS", .throttled(.servers))
 struct TLSTests {
     /// The reason with which the first connection ends.
     private static func outage(
@@ -193,7 +193,7 @@ struct TLSTests {
     }
 }
 #else
-@Suite("TLS")
+@Suite("TLS", .throttled(.servers))
 struct TLSTests {
     @Test("without the package trait, rediss:// is an error that says how to build with it")
     func missing() throws {

@@ -7,7 +7,7 @@ import Testing
 
 #if TLS
 /// What may happen to the records of a TLS connection.
-@Suite("TLS on the wire")
+@Suite("TLS on the wire", .throttled(.servers))
 struct TLSWireTests {
     /// A real server behind a proxy that ends TLS.
     private final class Network: Sendable {

@@ -8,7 +8,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// A member of a new cluster waits for 2 s before it accepts keys.
-@Suite("A Redis Cluster as one node", .timeLimit(.minutes(5)))
+@Suite("A Redis Cluster as one node", .timeLimit(.minutes(5)), .throttled(.servers))
 struct ClusterTests {
     private static let hour = Duration.seconds(3_600)
 

@@ -5,7 +5,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("A service through restarts and failovers", .timeLimit(.minutes(5)))
+@Suite("A service through restarts and failovers", .timeLimit(.minutes(5)), .throttled(.servers))
 struct FailoverServiceTests {
     @Test("Requests that do not wait for a holder are granted after a restart or a flush", arguments: [false, true])
     func noFailedRequest(isFlush: Bool) async throws {

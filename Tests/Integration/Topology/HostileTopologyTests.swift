@@ -6,7 +6,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("Servers that lie about the topology, and proxies", .timeLimit(.minutes(3)))
+@Suite("Servers that lie about the topology, and proxies", .timeLimit(.minutes(3)), .throttled(.servers))
 struct HostileTopologyTests {
     @Test(
         "A reply that is malformed, too large or leads in a circle is an error",

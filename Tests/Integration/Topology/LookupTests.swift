@@ -7,7 +7,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 @testable import RedlockRedis
 
-@Suite("Whom a client asks for the primary, and whom it believes", .timeLimit(.minutes(2)))
+@Suite("Whom a client asks for the primary, and whom it believes", .timeLimit(.minutes(2)), .throttled(.servers))
 struct LookupTests {
     /// Members are asked in random order, and answer in any order.
     private static let repetitions = 20

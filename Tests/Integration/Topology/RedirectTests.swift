@@ -8,7 +8,7 @@ import Testing
 @testable import RedlockRedis
 
 /// The test plays the slot's owner, because a real one cannot be made to send these replies in one write.
-@Suite("Commands that the owner of a slot sends elsewhere", .timeLimit(.minutes(2)))
+@Suite("Commands that the owner of a slot sends elsewhere", .timeLimit(.minutes(2)), .throttled(.servers))
 struct RedirectTests {
     private let servers: LocalCluster
     private let movedAgain = "the slot moves to another server"

@@ -54,7 +54,7 @@ struct RollingRestart {
     }
 }
 
-@Suite("A rolling restart", .timeLimit(.minutes(3)))
+@Suite("A rolling restart", .timeLimit(.minutes(3)), .throttled(.servers))
 struct RollingRestartTests {
     /// Slow: four servers are down for 2 s each.
     @Test("with one node down stops neither requests nor a job")

@@ -7,7 +7,7 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 /// The table of topologies.md: what a running job and a service see when their servers restart or fail over. Neither has any options.
-@Suite("A running job and a service with default settings")
+@Suite("A running job and a service with default settings", .throttled(.servers))
 struct RunningJobTests {
     enum Event: String, CaseIterable {
         case restart = "One server restarts"
@@ -32,7 +32,9 @@ struct RunningJobTests {
         }
     }
 
-    @Test("The job keeps its lock, no second job starts, and requests wait", .slow("each event begins a quarantine"))
+    @Test(
+        "The job keeps its lock, no second job starts, and requests wait",
+        .slowGuarantee("each event begins a quarantine"))
     func keepsItsLock() async throws {
         try await withThrowingDiscardingTaskGroup { group in
             for event in Event.allCases { group.addTask { try await run(through: event) } }

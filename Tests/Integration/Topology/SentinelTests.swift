@@ -6,7 +6,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("A set of Sentinels as one node", .timeLimit(.minutes(5)))
+@Suite("A set of Sentinels as one node", .timeLimit(.minutes(5)), .throttled(.servers))
 struct SentinelTests {
     private static let hour = Duration.seconds(3_600)
 

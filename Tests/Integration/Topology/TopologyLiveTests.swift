@@ -6,8 +6,10 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-/// `REDLOCK_FAULTS=70` makes each run take about ten minutes.
-@Suite("Contention during failovers and slot moves", .slow("each fault is followed by a quarantine"))
+/// `REDLOCK_TEST_FAULTS=70` makes each run take about ten minutes.
+@Suite(
+    "Contention during failovers and slot moves", .slowGuarantee("each fault is followed by a quarantine"),
+    .throttled(.servers))
 struct TopologyLiveTests {
     private static let ttl = Duration.seconds(4)
 

@@ -5,7 +5,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-@Suite("Every connection of a topology signs in", .timeLimit(.minutes(5)))
+@Suite("Every connection of a topology signs in", .timeLimit(.minutes(5)), .throttled(.servers))
 struct TopologyPasswordTests {
     /// Returns a holder that signs in as the only user who may lock. The default user keeps what the test and the Sentinels need.
     private func hold(at url: String, on servers: LocalCluster) async throws -> (Redlock, Lease) {

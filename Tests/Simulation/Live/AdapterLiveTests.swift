@@ -4,7 +4,9 @@ import RedlockServers
 import RedlockTestSupport
 import Testing
 
-@Suite("Another library's lock, behind an adapter", .timeLimit(.minutes(5)))
+@testable import RedlockSimulationTests
+
+@Suite("Another library's lock, behind an adapter", .timeLimit(.minutes(5)), .throttled(.servers))
 struct AdapterLiveTests {
     /// The plain lock on one server, without renewal.
     private static let adapter = #"""

@@ -7,9 +7,10 @@ import RedlockTestSupport
 import Testing
 
 @testable import RedlockLive
+@testable import RedlockSimulationTests
 
 /// Only the server that preloads the shim sees its clock and its disk.
-@Suite("The clock shim", .enabled(if: Workplace.canPreload))
+@Suite("The clock shim", .enabled(if: Workplace.canPreload), .throttled(.servers))
 struct ClockShimTests {
     /// A server under the shim, in its own folder.
     private final class Server {

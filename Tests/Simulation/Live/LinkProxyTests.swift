@@ -5,9 +5,10 @@ import RedlockTestSupport
 import Testing
 
 @testable import RedlockLive
+@testable import RedlockSimulationTests
 
 /// The network of one client, in front of a real server.
-@Suite("The proxy")
+@Suite("The proxy", .throttled(.servers))
 struct LinkProxyTests {
     private final class Network: Sendable {
         let cluster: LocalCluster

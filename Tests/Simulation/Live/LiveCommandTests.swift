@@ -7,9 +7,10 @@ import Testing
 
 @testable import RedlockLive
 @testable import RedlockSimulation
+@testable import RedlockSimulationTests
 
 /// Runs the command as a user does, on real servers. On a machine that is too busy, a run is inconclusive: exit code 2.
-@Suite("redlock-sim live", .serialized, .enabled(if: Workplace.canPreload))
+@Suite("redlock-sim live", .serialized, .enabled(if: Workplace.canPreload), .throttled(.servers))
 struct LiveCommandTests {
     private static func run(_ line: String, environment: [String] = []) async throws -> ChildProcess.Outcome {
         try await onOwnThread {

@@ -1,10 +1,12 @@
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockLive
+@testable import RedlockSimulationTests
 
 /// Observations written by hand. The checker must find the violation in each, and nothing else.
-@Suite("The verdict of live runs")
+@Suite("The verdict of live runs", .throttled(.computation))
 struct LiveReadingTests {
     /// Milliseconds in nanoseconds.
     private static func time(_ milliseconds: Int64) -> Int64 { milliseconds * 1_000_000 }

@@ -1,9 +1,10 @@
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockLive
 
-@Suite("What cannot be done to real processes")
+@Suite("What cannot be done to real processes", .throttled(.computation))
 struct ObstacleTests {
     @Test(
         "a schedule with an impossible fault is refused, and the error names the fault",

@@ -4,8 +4,12 @@ import RedlockTestSupport
 import RedlockSimulation
 import Testing
 
+@testable import RedlockSimulationTests
+
 /// Live runs on real servers of other stores, which are killed and paused. On a machine that is too busy, a run is inconclusive.
-@Suite("redlock-sim live --store", .slow("faults in real time, and the time until all leases are over"))
+@Suite(
+    "redlock-sim live --store", .slow("faults in real time, and the time until all leases are over"),
+    .throttled(.servers))
 struct StoreLiveTests {
     @Test("keeps the guarantee on a quorum of different stores")
     func mixed() async throws {

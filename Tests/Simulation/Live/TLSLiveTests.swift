@@ -3,8 +3,10 @@ import RedlockSimulation
 import RedlockTestSupport
 import Testing
 
+@testable import RedlockSimulationTests
+
 /// Live runs whose clients connect by TLS. On a machine that is too busy, a run is inconclusive: exit code 2.
-@Suite("redlock-sim live --tls", .enabled(if: Workplace.canPreload))
+@Suite("redlock-sim live --tls", .enabled(if: Workplace.canPreload), .throttled(.servers))
 struct TLSLiveTests {
     #if TLS
     @Test("live scenarios end by TLS as they do without", .slow("three scenarios in real time"))

@@ -7,8 +7,9 @@ import RedlockTestSupport
 import Testing
 
 @testable import RedlockLive
+@testable import RedlockSimulationTests
 
-@Suite("Input and output of live runs")
+@Suite("Input and output of live runs", .throttled(.servers))
 struct WireTests {
     private static let token = String(repeating: "0123456789", count: 3) + "abcdefabcd"
     private static let digest = String(repeating: "d", count: 40)

@@ -5,7 +5,7 @@ import Testing
 /// The simulator runs on the node model. This suite is why its results hold for real servers.
 @Suite(
     "Every store against the node model",
-    .enabled(if: !Sanitizer.isActive, "servers cannot preload a sanitized clock shim"))
+    .enabled(if: !Sanitizer.isActive, "servers cannot preload a sanitized clock shim"), .throttled(.servers))
 struct ContractTests {
     /// Every answer that the contract allows for each verb.
     private static let answers: Set = [

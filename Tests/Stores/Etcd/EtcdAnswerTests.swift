@@ -1,12 +1,13 @@
 import RedlockCore
 import RedlockIO
 import RedlockJSON
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockEtcd
 
 /// What comes over the network may come from any program.
-@Suite("Answers of etcd")
+@Suite("Answers of etcd", .throttled(.computation))
 struct EtcdAnswerTests {
     @Test("The range of a prefix that ends with the highest byte ends after the byte before")
     func endOfRange() { #expect(EtcdKeys.end(of: [1, 2, 0xff]) == [1, 3]) }

@@ -1,5 +1,6 @@
 import RedlockCore
 import RedlockJSON
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockEtcd
@@ -87,7 +88,7 @@ private struct Wire {
     }
 }
 
-@Suite("The commands of a link to etcd")
+@Suite("The commands of a link to etcd", .throttled(.computation))
 struct EtcdQueueTests {
     private let acquire = Command.Operation.verb(.acquire(milliseconds: 10_000))
     private let extend = Command.Operation.verb(.extend(milliseconds: 10_000))

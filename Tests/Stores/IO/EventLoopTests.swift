@@ -5,7 +5,7 @@ import Testing
 
 @testable import RedlockIO
 
-@Suite("The event loop")
+@Suite("The event loop", .throttled(.tasks))
 struct EventLoopTests {
     @Test("No wake-up of many threads is lost")
     func wakeUps() async throws {

@@ -1,9 +1,11 @@
 import RedlockPlatform
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockIO
 
-@Suite struct NodeAddressTests {
+@Suite(.throttled(.computation))
+struct NodeAddressTests {
     struct Valid: Sendable, CustomTestStringConvertible {
         var url: String
         var endpoint: NodeAddress.Endpoint

@@ -1,7 +1,8 @@
 import RedlockIO
+import RedlockTestSupport
 import Testing
 
-@Suite("Options and members in the URL of a node")
+@Suite("Options and members in the URL of a node", .throttled(.computation))
 struct NodeOptionTests {
     @Test(
         "password-file takes the place of the password, beside the other options",

@@ -1,7 +1,8 @@
 import RedlockIO
+import RedlockTestSupport
 import Testing
 
-@Suite("The URL of an application")
+@Suite("The URL of an application", .throttled(.tasks))
 struct PastedURLTests {
     /// The rows that this build can parse.
     private static func supported(_ rows: [(String, String)]) -> [(String, String)] {

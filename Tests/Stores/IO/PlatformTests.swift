@@ -1,9 +1,10 @@
 import RedlockHost
 import RedlockIO
 import RedlockPlatform
+import RedlockTestSupport
 import Testing
 
-@Suite("The platform")
+@Suite("The platform", .throttled(.computation))
 struct PlatformTests {
     @Test("closes a new socket on exec, and lets it block only if that was asked for", arguments: [false, true])
     func socketFlags(blocks: Bool) throws {
@@ -40,7 +41,7 @@ struct PlatformTests {
 
     @Test("is the only module of the library and the command that names a system, its C library or a call of Linux")
     func boundary() {
-        let root = "/" + #filePath.split(separator: "/").dropLast(4).joined(separator: "/") + "/Sources"
+        let root = repositoryRoot + "/Sources"
         let names: Set<Substring> = [
             "CRedlockLinux", "Darwin", "Glibc", "Musl", "PORTABLE", "os", "CLOCK_BOOTTIME", "SOCK_CLOEXEC",
             "SOCK_NONBLOCK",

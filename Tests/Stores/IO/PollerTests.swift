@@ -3,7 +3,7 @@ import RedlockTestSupport
 import Testing
 
 /// `make test` runs these on epoll, and `make test-portable` on poll.
-@Suite("The poller")
+@Suite("The poller", .throttled(.tasks))
 final class PollerTests: @unchecked Sendable {
     private let poller: Poller
     private var descriptors: [Int32] = []

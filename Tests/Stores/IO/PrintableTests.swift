@@ -1,7 +1,8 @@
 import RedlockPlatform
+import RedlockTestSupport
 import Testing
 
-@Suite("Printable text")
+@Suite("Printable text", .throttled(.computation))
 struct PrintableTests {
     @Test(
         "plain text in any script is unchanged",

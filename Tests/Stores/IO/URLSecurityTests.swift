@@ -1,9 +1,10 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockIO
 
 /// The rules are the same in every build, so these tests need no package trait.
-@Suite("The security options of a URL")
+@Suite("The security options of a URL", .throttled(.computation))
 struct URLSecurityTests {
     private static let sqlURLs = ["postgres://h/d", "mysql://h/d"]
     private static let otherURLs = sqlURLs + ["etcd://h"]

@@ -1,10 +1,12 @@
 import RedlockCore
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockRedis
 
 /// What the replies of Redis mean. Tests/Stores/Contract has the replies that a real server gives.
-@Suite struct AnswerTests {
+@Suite(.throttled(.computation))
+struct AnswerTests {
     private func report(_ replies: [Reply]) throws -> KeyReport {
         switch Answer(replies + [.null], to: .key) {
         case .key(let report): return report

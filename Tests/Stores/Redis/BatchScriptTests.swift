@@ -1,10 +1,12 @@
 import RedlockCore
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockRedis
 
 /// Which commands share a script. Tests/Stores/Contract has what the scripts do.
-@Suite struct BatchScriptTests {
+@Suite(.throttled(.computation))
+struct BatchScriptTests {
     private func commands(_ verb: Verb, _ count: Int) -> [Command] {
         (0..<count).map {
             Command(.verb(verb), key: [UInt8]("k\($0)".utf8), ownerID: OwnerID(number: UInt64($0)))

@@ -1,9 +1,11 @@
 import RedlockCore
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockRedis
 
-@Suite struct CommandFormatterTests {
+@Suite(.throttled(.computation))
+struct CommandFormatterTests {
     private let ownerID = OwnerID(number: 0x0123_4567_89ab_cdef)
     private let digits = "00000000000000000123456789abcdef00000000"
 

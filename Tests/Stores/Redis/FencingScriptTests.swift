@@ -1,11 +1,13 @@
 import RedlockCore
 import RedlockServers
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockRedis
 
 /// The effects and replies of the fencing scripts on a real server.
-@Suite struct FencingScriptTests {
+@Suite(.throttled(.servers))
+struct FencingScriptTests {
     private func run(_ cluster: LocalCluster, _ operation: Command.Operation, ownerID: UInt64 = 1) -> Answer {
         cluster.answer(to: Command(operation, key: [UInt8]("k".utf8), ownerID: OwnerID(number: ownerID)))
     }

@@ -1,8 +1,10 @@
 import RedlockCore
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockRedis
 
+@Suite(.throttled(.computation))
 struct NodeFactsReaderTests {
     private static let time = Reply.list([.text("1700000000"), .text("5")])
     private static let primary = "run_id:a\r\nuptime_in_seconds:18\r\nrole:master\r\n"

@@ -1,9 +1,11 @@
 import RedlockCore
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockRedis
 
-@Suite struct OutboxTests {
+@Suite(.throttled(.computation))
+struct OutboxTests {
     private let acquire = Command(
         .verb(.acquire(milliseconds: 10_000)), key: [UInt8]("a".utf8), ownerID: OwnerID(number: 1))
     private let release = Command(.verb(.release()), key: [UInt8]("a".utf8), ownerID: OwnerID(number: 1))

@@ -1,10 +1,11 @@
 import RedlockCore
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockRedis
 
 /// The order of replies within one write, which a test cannot control on a real server. FailoverServiceTests has a real `FLUSHALL`.
-@Suite("The check of a node's record after lock commands")
+@Suite("The check of a node's record after lock commands", .throttled(.computation))
 struct RecordCheckTests {
     private static let acquire = Command.Operation.verb(.acquire(milliseconds: 1))
     private static let record = Reply.text("record")

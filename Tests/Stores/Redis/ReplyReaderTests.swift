@@ -1,9 +1,11 @@
 import RedlockCore
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockRedis
 
-@Suite struct ReplyReaderTests {
+@Suite(.throttled(.computation))
+struct ReplyReaderTests {
     private func feed(_ text: String, to reader: ReplyReader) throws {
         try feed([UInt8](text.utf8), to: reader)
     }

@@ -1,10 +1,12 @@
 import RedlockCore
 import RedlockIO
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockRedis
 
-@Suite struct ScriptCacheTests {
+@Suite(.throttled(.computation))
+struct ScriptCacheTests {
     @Test("A node gets a script once, and again after it has refused one or its connection has ended")
     func source() {
         var cache = ScriptCache()

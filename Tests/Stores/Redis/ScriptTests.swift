@@ -1,11 +1,13 @@
 import RedlockCore
 import RedlockServers
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockRedis
 
 /// What the scripts do about states that the node model does not have. Tests/Stores/Contract has the rest.
-@Suite struct ScriptTests {
+@Suite(.throttled(.servers))
+struct ScriptTests {
     private func acquirePermit(_ cluster: LocalCluster, _ permit: UInt16, owner: UInt64) -> Answer {
         cluster.answer(
             to: Command(

@@ -7,7 +7,7 @@ import Testing
 @testable import RedlockRedis
 
 #if TLS
-@Suite("TLS sessions")
+@Suite("TLS sessions", .throttled(.servers))
 struct TLSResumptionTests {
     @Test(
         "the second connection resumes the session of the first; with a file that has changed, the handshake is a full one"

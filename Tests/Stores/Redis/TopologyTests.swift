@@ -1,11 +1,13 @@
 import RedlockCore
 import RedlockIO
 import RedlockServers
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockRedis
 
-@Suite struct TopologyTests {
+@Suite(.throttled(.servers))
+struct TopologyTests {
     private let sender = NodeAddress.Endpoint.tcp(host: "seed", port: 1)
 
     private func range(_ first: Int64, _ last: Int64, _ members: (host: Reply, port: Int64)...) -> Reply {

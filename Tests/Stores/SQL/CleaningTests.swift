@@ -1,8 +1,9 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockSQL
 
-@Suite("When a client deletes old rows")
+@Suite("When a client deletes old rows", .throttled(.computation))
 struct CleaningTests {
     @Test("The first take is followed by a clean-up near its key, and the next one comes a second later")
     func few() throws {

@@ -1,11 +1,12 @@
 import RedlockCore
 import RedlockIO
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockSQL
 
 /// Commands that share a transaction, and what becomes of each.
-@Suite("A batch of commands for a SQL server")
+@Suite("A batch of commands for a SQL server", .throttled(.computation))
 struct SQLBatchTests {
     private static let ownerID = OwnerID(number: 7)
 

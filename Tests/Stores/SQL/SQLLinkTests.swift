@@ -1,10 +1,11 @@
 import RedlockCore
 import RedlockIO
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockSQL
 
-@Suite("The link to a SQL node")
+@Suite("The link to a SQL node", .throttled(.computation))
 struct SQLLinkTests {
     /// A server that ends each transaction before the call returns.
     private final class FastConnection: SQLConnection {

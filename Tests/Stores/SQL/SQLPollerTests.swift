@@ -1,11 +1,12 @@
 import RedlockCore
 import RedlockIO
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockSQL
 
 /// How releases are noticed on a store that tells nobody of them.
-@Suite("Reading keys again and again instead of messages")
+@Suite("Reading keys again and again instead of messages", .throttled(.computation))
 struct SQLPollerTests {
     private final class Pushes {
         var all: [Push] = []

@@ -22,10 +22,4 @@ enum Workplace {
     static let canPreload = ClockShim.isThere && !Sanitizer.isActive
 
     static let program = "\(buildFolder)/redlock-sim"
-
-    /// The folder of old failures, wherever the package was checked out.
-    static let regressions: String = {
-        let parts = #filePath.split(separator: "/").dropLast(3)
-        return "/" + parts.joined(separator: "/") + "/Simulation/Regressions"
-    }()
 }
