@@ -12,7 +12,7 @@ import Testing
 @Suite("Breaking a lock", .throttled(.servers))
 struct BreakTests {
     @Test(
-        "the next client gets the lock at once, and the holder learns of it with its next extension",
+        "after breakLock, a waiter gets the lock at once, and the old holder's next extension fails",
         arguments: Store.links)
     func wakes(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
@@ -43,7 +43,7 @@ struct BreakTests {
         await waiter.shutdown()
     }
 
-    @Test("another holder than the named one keeps the lock")
+    @Test("breakLock leaves the lock in place if `ifHolder` does not match the holder")
     func otherHolder() async throws {
         let nodes = try await startNodes(1, on: .memory)
         let redlock = try nodes.client()
@@ -69,7 +69,7 @@ struct BreakTests {
         for node in cluster.nodes { node.command("SET", "r", "\(Self.token) web-3 pid=7", "PX", "600000") }
     }
 
-    @Test("the command deletes the key of the owner ID alone, and says what is left")
+    @Test("redlock break deletes only keys with the given owner ID, and prints the lock's new state")
     func command() async throws {
         let cluster = try await startCluster(nodes: 3)
         hold(cluster)
@@ -87,7 +87,9 @@ struct BreakTests {
         #expect(try await CLI.run(["break", "r", "--owner", "x"], on: cluster.urls).status == .exited(64))
     }
 
-    @Test("it asks on a terminal, and changes nothing without a yes", .enabled(if: Terminal.isAvailable))
+    @Test(
+        "redlock break asks for confirmation on a terminal, and deletes nothing without a yes",
+        .enabled(if: Terminal.isAvailable))
     func confirmation() async throws {
         let cluster = try await startCluster(nodes: 1)
         hold(cluster)

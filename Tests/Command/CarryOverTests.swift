@@ -43,7 +43,7 @@ struct CarryOverTests {
         try await cluster.expect("$R admin carry-over $LOOK", exits: 69)
     }
 
-    @Test("carry-over copies more locks than one of its steps takes")
+    @Test("carry-over copies all locks, even if they exceed one batch")
     func carryOverInSteps() async throws {
         let (old, new) = (try await startCluster(nodes: 1), try await startCluster(nodes: 1))
         try await old.expect("$RUN --at-least 1h a -- true")

@@ -217,7 +217,7 @@ struct CommandLineTests {
         }
     }
 
-    @Test("an option comes before its variable, and that before the file")
+    @Test("an option overrides its environment variable, which overrides the configuration file")
     func settings() async throws {
         let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
         let keys = "r -- redis-cli -p \(cluster.nodes[0].port) keys '*r'"

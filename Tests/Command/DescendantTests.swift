@@ -12,7 +12,7 @@ struct DescendantTests {
         try #require(await program.skip(to: "worker ").split(separator: " ").last.flatMap { pid_t($0) })
     }
 
-    @Test("The lock lasts until the last process of the group has ended, and a line names it")
+    @Test("The lock is held until the last process of the group exits, and a message names that process")
     func held() async throws {
         let cluster = try await startCluster(nodes: 1)
         let program = try cluster.start("exec $RUN r -- sh -c 'sleep 60 & echo worker $!; exit 3'")
@@ -35,7 +35,9 @@ struct DescendantTests {
         kill(worker, SIGKILL)
     }
 
-    @Test("The rest of the group ends with redlock, and with the lock", arguments: [SIGTERM, SIGINT, SIGKILL, 0])
+    @Test(
+        "The remaining processes of the group end when redlock is signalled or the lock is lost",
+        arguments: [SIGTERM, SIGINT, SIGKILL, 0])
     func ended(by signal: Int32) async throws {
         let cluster = try await startCluster(nodes: 1)
         let program = try cluster.start("exec $RUN -v --ttl 3s r -- sh -c 'sleep 600 & echo worker $!'")

@@ -47,7 +47,7 @@ struct EnvironmentTests {
         #expect(!found.contains { $0.contains("socket:") || $0.contains("anon_inode:") }, "\(found)")
     }
 
-    @Test("With few descriptors it either works or prints one line that says what is missing", arguments: 4...14)
+    @Test("With few file descriptors, redlock run either works or reports too many open files", arguments: 4...14)
     func fewDescriptors(_ limit: Int) async throws {
         let cluster = try await startCluster(nodes: 1)
         let script = #"n=$1; shift; ulimit -n "$n"; exec "$@""#

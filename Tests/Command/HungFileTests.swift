@@ -32,7 +32,7 @@ struct HungFileTests {
         await job.expect(exit: 0)
     }
 
-    @Test("The last password serves a reconnect")
+    @Test("A reconnect uses the cached password if reading the password file hangs")
     func passwordFile() async throws {
         let folder = try TemporaryFolder()
         try folder.write("secret", to: "password")
@@ -43,7 +43,7 @@ struct HungFileTests {
     }
 
     #if TLS
-    @Test("The last certificates serve a reconnect")
+    @Test("A reconnect uses the cached certificates if reading the CA file hangs")
     func redis() async throws {
         let (cluster, folder) = (try await startCluster(nodes: 1, by: .tls), try TemporaryFolder())
         let (tls, port) = (try #require(cluster.tls), try #require(cluster.nodes[0].tlsPort))
@@ -53,7 +53,9 @@ struct HungFileTests {
     #endif
 
     #if PostgreSQL || MySQL || Etcd
-    @Test("On other stores, a loss ends the job while their libraries wait for files", arguments: OtherStore.all)
+    @Test(
+        "On SQL and etcd, a lost lock ends the job even while the client library hangs on a file",
+        arguments: OtherStore.all)
     func others(on store: OtherStore) async throws {
         let folder = try TemporaryFolder()
         let certificates = try LocalCertificates(in: folder.path)

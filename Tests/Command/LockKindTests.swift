@@ -91,7 +91,7 @@ struct LockKindTests {
         #expect(outcome.lines[0].contains(words), "\(outcome.lines)")
     }
 
-    @Test("A waiter for two names does not keep the free one from --nonblock for ever")
+    @Test("A waiter for two resources does not block --nonblock on the free resource indefinitely")
     func freeName() async throws {
         let cluster = try await startCluster(nodes: 1)
         cluster.onAll("SET", "a", "another client", "EX", "3600")

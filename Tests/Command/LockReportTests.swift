@@ -25,7 +25,7 @@ struct LockReportTests {
     }
 
     @Test(
-        "the state follows from who has a quorum, or may have one",
+        "a lock's state depends on which owner has a quorum, or could have one",
         arguments: [
             ("aaaaa", .held), ("aaa--", .held), ("aaa??", .held), ("aaabb", .held), ("FFF--", .held), ("a", .held),
             ("-----", .free), ("---??", .free), ("-", .free),
@@ -62,7 +62,7 @@ struct LockReportTests {
         return key
     }
 
-    @Test("a writer keeps new readers out if it waits on so many nodes that the others are no quorum")
+    @Test("a waiting writer blocks new readers if the nodes where it is not queued are less than a quorum")
     func waitingWriter() {
         let (free, writer, reader) = (readers(), readers(waiting: [.whole]), readers(waiting: [.share]))
         let cases = [[writer, writer, free], [writer, free, free], [reader, reader, reader], [free, nil, nil]]
@@ -73,7 +73,7 @@ struct LockReportTests {
         #expect(LockReport([free, writer, withoutReaders]).hasWaitingWriter)
     }
 
-    @Test("the count of a node stands for the holders only if its list is cut, and the line is cut at its limit")
+    @Test("a node's holder count is used only if its list is truncated, and the waiter list is capped")
     func cutLists() {
         let counts = [0, 1].map { LockReport([readers(count: Limits.reportedHolders + $0)]).holderCount }
         #expect(counts == [1, Limits.reportedHolders + 1])
@@ -81,14 +81,14 @@ struct LockReportTests {
         #expect(LockReport([long]).waiters.count == Limits.reportedWaiters)
     }
 
-    @Test("a node has one say in the label of a holder, and the first of two equal clients is named")
+    @Test("each node has one vote on a holder's label, and a tie between clients goes to the first")
     func ties() {
         let report = LockReport([readers(["x", "x", "x"]), readers(["y"]), readers(["y"])])
         #expect(report.value?.owner?.label == "y")
         #expect(Array(self.report("aabb-").nodes) == [0, 1])
     }
 
-    @Test("a break needs digits that name one owner ID, or a whole owner ID if the list of holders is cut")
+    @Test("break needs a unique owner ID prefix, or a full owner ID if the holder list is truncated")
     func breaking() throws {
         func made(_ keys: [KeyReport], _ digits: String) throws -> Break? {
             try Break([1], keys, lists: [], digits: digits)

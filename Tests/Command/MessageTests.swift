@@ -23,7 +23,7 @@ struct MessageTests {
     private static let examples =
         TextFile.lines(of: "Tests/Command/messages.txt").split(separator: "").dropFirst().map(Example.init)
 
-    @Test("the file has examples")
+    @Test("messages.txt has at least 20 examples")
     func isRead() { #expect(Self.examples.count >= 20) }
 
     @Test("the command prints what messages.txt shows", arguments: examples)

@@ -62,7 +62,7 @@ struct OnceTests {
         }
     }
 
-    @Test("--every takes the run from the clock; --at-least leaves the lock behind")
+    @Test("--every names the run by the current time, and --at-least keeps the lock after the command exits")
     func every() async throws {
         let cluster = try await startCluster(nodes: 3)
         let daily = ["--every", "1d+\(time(nil) % 86_400)s", "job", "--", "sh", "-c", "echo $REDLOCK_RUN"]
@@ -102,7 +102,7 @@ struct OnceTests {
             saying: "T18:00Z UTC0")
     }
 
-    @Test("A run excludes other runs and a start by hand, and --once-ok is content only with its own run")
+    @Test("A running job blocks other runs and manual starts, and --once-ok exits with 0 only for the same run")
     func oneAtATime() async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = try cluster.start("exec $RUN --once v1 r -- sh -c 'echo begins; read x'")
@@ -114,7 +114,7 @@ struct OnceTests {
         await job.expect(exit: 0)
     }
 
-    @Test("A start that has waited beyond its period does the run that is due then")
+    @Test("A job that waits for the lock for longer than its period still runs")
     func superseded() async throws {
         let cluster = try await startCluster(nodes: 1)
         cluster.onAll("SET", "r", "another client", "PX", "3000")
@@ -142,7 +142,7 @@ struct OnceTests {
         try await cluster.expect("\(job) -n c -- sh -c '[ $REDLOCK_ATTEMPT = 2 ]'", exits: 1)
     }
 
-    @Test("A start by hand says that the run is done and how to repeat it; a normal night is silent")
+    @Test("A manual start of a completed run suggests --rerun, and an on-time start prints nothing")
     func byHand() async throws {
         let cluster = try await startCluster(nodes: 1)
         let late = "TZ=UTC $RUN --once-ok --schedule '0 0 29 2 *'"
@@ -153,7 +153,7 @@ struct OnceTests {
         #expect(try await cluster.expect("\(night) && \(night) && $R status $LOOK --max-age 26h b").isEmpty)
     }
 
-    @Test("A run that is given up behind another holder is reported, even if a conflict is no failure")
+    @Test("Giving up a run because the lock is held is reported, even with -E 0")
     func givenUp() async throws {
         let cluster = try await startCluster(nodes: 1)
         cluster.onAll("SET", "r", "another client", "EX", "3600")
@@ -190,7 +190,7 @@ struct OnceTests {
         try await cluster.expect("$RUN --once v1 r -- true", exits: 77)
     }
 
-    @Test("A start that is far from any due time says so, unless it has the scheduler's --time-zone")
+    @Test("A job that starts far from any due time warns, unless --time-zone matches the scheduler's")
     func otherZone() async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = #"TZ=UTC $RUN --schedule "$(TZ=Asia/Tokyo date '+%M %H') * * *""#
@@ -202,7 +202,7 @@ struct OnceTests {
     }
 
     @Test(
-        "A command that is asked to end and exits with 0 has not done its run",
+        "A run is not marked done if its command exits with 0 after a termination signal",
         arguments: [SIGTERM, SIGINT, SIGQUIT, SIGHUP])
     func interrupted(by signal: Int32) async throws {
         let cluster = try await startCluster(nodes: 1)
@@ -259,7 +259,7 @@ struct OnceTests {
         await job.expect(exit: 76, ["too few nodes have recorded that"])
     }
 
-    @Test("A window that changes its size interrupts no run")
+    @Test("SIGWINCH does not interrupt a run")
     func window() async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = try cluster.start("exec $RUN -v --once 2026-12-01 r -- sh -c 'exec 3<&0; cat <&3 &'")

@@ -55,7 +55,9 @@ struct PastedJobTests {
         for pod in [first, second] { await pod.expect(exit: 143) }
     }
 
-    @Test("A node is ready when it grants, and not before", .slow("it waits for a quarantine"))
+    @Test(
+        "The documented Kubernetes readiness probe passes only once the node grants locks",
+        .slow("it waits for a quarantine"))
     func readiness() async throws {
         let cluster = try await startCluster(nodes: 1)
         let probe = try #require(Self.rest(after: "- test ", in: Self.kubernetes))

@@ -33,7 +33,7 @@ struct StatusTests {
         let nodes: [Node]
     }
 
-    @Test("the exit code and the JSON say who holds each lock")
+    @Test("the exit code and the JSON of redlock status say who holds each lock")
     func exitCodes() async throws {
         let cluster = try await startCluster(nodes: 3)
         set(cluster, "held", Array(repeating: "\(Self.token) web-3 pid=7", count: 3))
@@ -56,7 +56,7 @@ struct StatusTests {
         #expect(try await CLI.run(["status", "held"], on: cluster.urls).status == .exited(69))
     }
 
-    @Test("people get a table: a line for each node of one lock, or for each of several locks")
+    @Test("redlock status prints a row per node for one lock, or a row per lock for several")
     func table() async throws {
         let cluster = try await startCluster(nodes: 3)
         set(cluster, "one", Array(repeating: "\(Self.token) web-3 pid=7", count: 3))
@@ -71,7 +71,7 @@ struct StatusTests {
         #expect(table[2].hasPrefix("two") && table[2].contains("free"))
     }
 
-    @Test("--prefix finds locks by their names, on any node, and takes the prefix as it is")
+    @Test("status --prefix finds locks on any node, and treats glob characters literally")
     func prefix() async throws {
         let cluster = try await startCluster(nodes: 3)
         set(cluster, "lock:a", ["x", "x", "x"])
@@ -92,7 +92,7 @@ struct StatusTests {
         #expect(none.status == .exited(1) && none.lines == ["no lock with this prefix is held"])
     }
 
-    @Test("--watch prints a line for each change")
+    @Test("status --watch prints a line for each change")
     func watch() async throws {
         let cluster = try await startCluster(nodes: 1)
         let program = try Conversation(
@@ -109,7 +109,7 @@ struct StatusTests {
         #expect(await program.finish().status == .exited(130))
     }
 
-    @Test("--watch with --prefix reports a lock that has gone")
+    @Test("status --watch --prefix reports a deleted lock as free")
     func watchPrefix() async throws {
         let cluster = try await startCluster(nodes: 1)
         cluster.nodes[0].command("SET", "r1", "somebody", "PX", "600000")
@@ -124,7 +124,7 @@ struct StatusTests {
     }
 
     @Test(
-        "wrong arguments exit with 64 and one clear line",
+        "redlock status exits with 64 and a clear message for invalid arguments",
         arguments: [
             ([], "name a resource, or give --prefix TEXT"),
             (["r", "--prefix", "x"], "give either resources or --prefix"),
@@ -138,7 +138,7 @@ struct StatusTests {
         #expect(lines.first?.contains(message) == true, "\(lines)")
     }
 
-    @Test("No value of a key ends a reader, forges a line, or hides another lock")
+    @Test("No key value can crash redlock status, forge an output line, or hide another lock")
     func hostileValues() async throws {
         let token = String(repeating: "a", count: 40)
         let cluster = try await startCluster(nodes: 1)
@@ -159,7 +159,7 @@ struct StatusTests {
         try await cluster.expect("$R break $LOOK --owner \(token) k0 k1 k2", exits: 1)
     }
 
-    @Test("status --prefix shows 1,000 locks, says where it cuts, and is never free without evidence")
+    @Test("status --prefix shows up to 1,000 locks, reports truncation, and fails if SCAN is denied")
     func longPrefixListing() async throws {
         let token = String(repeating: "a", count: 40)
         let cluster = try await startCluster(nodes: 1)

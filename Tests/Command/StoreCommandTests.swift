@@ -121,7 +121,8 @@ struct SQLCommandTests {
 struct StoreNumberTests {
     /// Slow: servers of each store start.
     @Test(
-        "deletes old numbers with the prefix, and the next token is above the low-water mark", arguments: OtherStore.all
+        "forget-counters deletes old SQL and etcd counters by prefix; new tokens exceed the low-water mark",
+        arguments: OtherStore.all
     )
     func forget(on store: OtherStore) async throws {
         let server = try await store.start()
@@ -163,7 +164,7 @@ struct StoreNumberTests {
     }
 
     #if Etcd
-    @Test("leaves etcd as it is if the low-water mark is not a number of 19 digits")
+    @Test("forget-counters leaves etcd unchanged if the low-water mark is not a 19-digit number")
     func malformedLowWaterMark() async throws {
         let server = try await EtcdServer.start()
         server.setFencingNumber(of: "r", to: 1_000_000)

@@ -31,7 +31,7 @@ struct TLSCommandTests {
             saying: one.certificate, other.key)
     }
 
-    @Test("redlock run holds a lock, wherever its settings for TLS are", arguments: Place.allCases)
+    @Test("redlock run accepts TLS settings from options, URLs or the environment", arguments: Place.allCases)
     func run(_ place: Place) async throws {
         let scene = try await TLSScene.start(nodes: 3, for: "DNS:redis.example.com") { $0.clients = .certified }
         let authority = scene.certificates.authority
@@ -88,7 +88,7 @@ struct TLSCommandTests {
         #expect(text.lines.contains { $0.contains("TLSv1.3") && $0.contains("server < Redlock test authority") })
     }
 
-    @Test("the doctor says why no TLS connection comes about")
+    @Test("the doctor says why a TLS connection fails")
     func doctorFailures() async throws {
         let scene = try await TLSScene.start(days: -1)
         let port = scene.port

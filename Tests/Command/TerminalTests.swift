@@ -113,7 +113,7 @@ struct TerminalTests {
     }
 
     @Test(
-        "A command that handles both keys and then dies of INT ends the script, unless redlock got TERM",
+        "A command that traps Ctrl-C and QUIT, then dies of INT, ends the script unless redlock got TERM",
         .enabled(if: Terminal.isAvailable, "there are no terminals"), arguments: ["-INT $$", "$PPID", "-INT $PPID"])
     func promptAfterKeys(kill: String) async throws {
         let cluster = try await startCluster(nodes: 1)

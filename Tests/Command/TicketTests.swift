@@ -40,7 +40,7 @@ struct TicketTests {
         await second.shutdown()
     }
 
-    @Test("a ticket is one word, and other words are no tickets")
+    @Test("a ticket round-trips through its text form, and malformed tickets are rejected")
     func text() throws {
         let token = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b"
         let word = "redlock1.\(token).10000.42.612f62..1"
@@ -115,7 +115,7 @@ struct TicketTests {
         #expect(error?.message.contains("key prefix 'p:'") == true)
     }
 
-    @Test("extend does not call a lease over that a node which is away may still guard")
+    @Test("extend does not report a lease as lost while an unreachable node could complete its quorum")
     func extend() async throws {
         let cluster = try await startCluster(nodes: 3)
         let (redlock, _) = try Redlock.observed(cluster.urls) { _ in }
@@ -149,7 +149,7 @@ struct TicketTests {
         #expect(!cluster.hasKey("r"))
     }
 
-    @Test("A ticket lasts for a deploy whatever the TTL of jobs is, and its release says if it was lost")
+    @Test("redlock acquire ignores REDLOCK_TTL, and redlock release exits with 76 if the lock was lost")
     func ticket() async throws {
         let cluster = try await startCluster(nodes: 1)
         let ticket = try await cluster.expect("REDLOCK_TTL=48s $ACQUIRE deploy")[0]

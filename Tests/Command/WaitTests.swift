@@ -41,7 +41,7 @@ struct WaitTests {
         #expect(try await Programs.run(CLI.words(["run", "r", "--"], on: cluster.urls) + prefixed) == ([], .exited(0)))
     }
 
-    @Test("A wait says why there is no quorum, also without a terminal")
+    @Test("A waiting redlock run prints why there is no quorum, even without a terminal")
     func notices() async throws {
         let cluster = try await startCluster(nodes: 1)
         let run = "exec $R run --node-timeout 10s"
@@ -60,7 +60,7 @@ struct WaitTests {
         try await cluster.expect("$R run --json -n --node-timeout 10s r -- true", exits: 69, saying: "errorReply")
     }
 
-    @Test("After a restart, `run -n` gives up beside a holder, and does not wait until the quarantine ends")
+    @Test("After a restart, `run -n` fails on a held lock without waiting until the quarantine ends")
     func heldAfterRestart() async throws {
         let cluster = try await startDeclaredCluster(nodes: 1, persistence: .none)
         let (redlock, _) = try Redlock.withQuarantine(cluster.urls)
@@ -73,7 +73,7 @@ struct WaitTests {
     }
 
     /// Slow: it waits for a quarantine.
-    @Test("With one node down and the others recovering, a request gets a lock, and the command does not")
+    @Test("With one node down and the others recovering, withLock succeeds, but redlock run waits")
     func commandNeedsAllNodes() async throws {
         let cluster = try await startCluster(nodes: 3)
         RedisNode(server: cluster.nodes[2]).kill()
@@ -93,7 +93,7 @@ struct WaitTests {
         try await cluster.expect("$R run --quarantine maybe r -- true", exits: 64, saying: "off, or a time")
     }
 
-    @Test("A wait names the record, if the user may not read it")
+    @Test("redlock run reports NOPERM if the user may not read the node record")
     func recordDenied() async throws {
         let cluster = try await startCluster(
             nodes: 1, options: ["--user", "bob", "on", ">secret1", "~r", "~r{r}*", "+@all"])

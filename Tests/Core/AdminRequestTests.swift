@@ -35,7 +35,7 @@ struct AdminRequestTests {
         }
     }
 
-    @Test("the answers of a node have the time of the last one")
+    @Test("a node's result is timestamped with its last reply")
     func times() {
         play(nodes: 2) { script in
             let start = script.now
@@ -49,7 +49,7 @@ struct AdminRequestTests {
     }
 
     @Test(
-        "a node that is silent, hangs or is away does not keep the others' answers back for longer than the node timeout"
+        "a hung or unreachable node delays an admin request by the node timeout at most"
     )
     func silence() throws {
         try play { script in
@@ -73,7 +73,7 @@ struct AdminRequestTests {
         }
     }
 
-    @Test("a node that is quarantined from voting says what it has")
+    @Test("a quarantined node still answers admin reads")
     func inQuarantine() throws {
         try play(nodes: 1, connected: false, { $0.quarantines = true }) { script in
             script.connected(0, .server(NodeFacts(name: "a", incarnation: "a")))
@@ -85,7 +85,7 @@ struct AdminRequestTests {
         }
     }
 
-    @Test("a question waits for the first connection, for the connect timeout at most")
+    @Test("an admin request waits for the first connection, up to the connect timeout")
     func firstConnection() throws {
         try play(connected: false) { script in
             let adminRequest = script.adminRequest(.read([key]))
@@ -113,7 +113,7 @@ struct AdminRequestTests {
             // The holder learns of it with its next extension.
             script.extend(first)
             for node in 0..<3 { script.serve(node) }
-            #expect(script.news().contains { if case .lost = $0 { true } else { false } })
+            #expect(script.takeAnswers().contains { if case .lost = $0 { true } else { false } })
             script.release(first)
             for node in 0..<3 { script.serve(node) }
 
@@ -149,7 +149,7 @@ struct AdminRequestTests {
         }
     }
 
-    @Test("a question after the shutdown is answered")
+    @Test("admin requests that are pending at shutdown, or made later, fail instead of hanging")
     func afterShutdown() throws {
         try play { script in
             let open = script.adminRequest(.read([key]))

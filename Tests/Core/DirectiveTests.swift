@@ -14,7 +14,7 @@ struct DirectiveTests {
 
     // MARK: Reports
 
-    @Test("Observers learn of each step of a lock, and only if they ask")
+    @Test("Each step of a lock is reported to observers, and reports are off by default")
     func steps() {
         #expect(!Parameters(nodes: 1).reports)
         play(nodes: 1) { script in
@@ -79,7 +79,7 @@ struct DirectiveTests {
         }
     }
 
-    @Test("A pause does not explain a missing spare node, or an outage if it is shorter than the node timeout")
+    @Test("A process pause is not blamed for a missing spare node, nor a short pause for an outage")
     func unexplained() {
         play { script in
             script.acquire()
@@ -99,7 +99,8 @@ struct DirectiveTests {
     }
 
     @Test(
-        "A pause explains the refused extension of a lost lease only if it explains the loss", arguments: [false, true])
+        "The refused extension of a lost lease names a process pause only if the pause caused the loss",
+        arguments: [false, true])
     func extensionAfterLoss(isShutDown: Bool) {
         play(nodes: 1, { $0.lossMargin = .seconds(3) }) { script in
             let lock = script.hold()
@@ -113,7 +114,7 @@ struct DirectiveTests {
 
     // MARK: Commands
 
-    @Test("A release waits for no question about the clock or the server")
+    @Test("A release is sent without a clock reading or server probe before it")
     func releaseAlone() {
         play(nodes: 1, { ($0.watchesClocks, $0.quarantines) = (true, true) }) { script in
             let lock = script.acquire()
@@ -137,7 +138,7 @@ struct DirectiveTests {
         }
     }
 
-    @Test("A raise is wanted only for the last round of the attempt under way")
+    @Test("A fencing token raise is needed only for the latest round of the current attempt")
     func wantedRaise() {
         play(nodes: 1) { script in
             let lock = script.acquire(wallClock: 1)

@@ -82,7 +82,7 @@ struct DurationTests {
         }
     }
 
-    @Test("health tells which nodes vote, and what is held, wanted and owed")
+    @Test("health reports voting nodes, leases, waiting requests and undelivered releases")
     func health() {
         play(nodes: 5) { script in
             let lock = script.hold(ttl: .seconds(60))

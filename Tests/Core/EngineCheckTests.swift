@@ -5,7 +5,7 @@ import Testing
 
 @Suite(.throttled(.computation))
 struct EngineCheckTests {
-    @Test("The check notices a part of the engine that has missed a change")
+    @Test("The invariant check detects an engine component with stale state")
     func disagreement() {
         play(nodes: 1) { script in
             func found(_ change: (inout Engine, inout Batch) -> Void) -> Invariant? {

@@ -138,7 +138,7 @@ private struct Fuzzer {
         case 16..<17: if let lock = (held + ended).randomElement(using: &random) { script.cancel(lock) }
         case 17..<18: if let lock = ended.randomElement(using: &random) { sayAgain(lock) }
         case 18..<22: script.listening(node, confirming: chance(90))
-        case 22..<23: if script.isBeingListenedTo(node) { chance(30) ? script.deafen(node) : hearsay(node) }
+        case 22..<23: if script.isBeingListenedTo(node) { chance(30) ? script.dropSubscriber(node) : hearsay(node) }
         case 23..<30: if script.connection(node) != nil, !script.isUp(node) { script.connected(node) }
         case 30..<31: if chance(50) { disconnect(node) }
         case 31..<32: bringStaleNews(node)
@@ -266,7 +266,7 @@ private struct Fuzzer {
 
     /// Reads what callers are told, and checks that no two of them hold the same resource.
     private mutating func listen() {
-        for told in script.news() {
+        for told in script.takeAnswers() {
             switch told {
             case .granted(let lock, let grant):
                 waiting.removeAll { $0 == lock }

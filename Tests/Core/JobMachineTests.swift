@@ -65,7 +65,7 @@ final class JobMachineTests {
         #expect(!drive(&next, on: [1, 2]))
     }
 
-    @Test("A run stays done after a later one, and to find that out writes nothing")
+    @Test("A run stays done after a later run, and checking that needs no write")
     func earlierRun() {
         succeed("a", on: [0, 1, 2])
         succeed("b", on: [0, 1, 2])
@@ -88,7 +88,7 @@ final class JobMachineTests {
         #expect(keys.map(RecordKey.lock) == [[1], [1], nil])
     }
 
-    @Test("An outcome that arrives after the next holder's reading does not hide that holder's attempt")
+    @Test("A run's late outcome does not overwrite the next holder's attempt in the job record")
     func lateOutcome() {
         var first = holder(of: "a")
         drive(&first, on: [0, 1, 2])
@@ -100,7 +100,7 @@ final class JobMachineTests {
         #expect(record.latest?.run.name == "b")
     }
 
-    @Test("A late write undoes no outcome, although its writer had read a record that only one node had")
+    @Test("A late write does not erase a newer outcome, even if based on a record that only one node had")
     func lateWrite() {
         var first = holder(of: "a")
         _ = first.receive(send(first.nodeRequest, to: [0, 1, 2]))

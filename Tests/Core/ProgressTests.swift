@@ -54,7 +54,7 @@ struct ProgressTests {
         #expect(watch.wakeTime(for: now) == now, "the engine gets on again")
     }
 
-    @Test("An engine without a due deadline reports no due part")
+    @Test("The engine lists no overdue component before any deadline is reached")
     func nothingDue() {
         play { script in
             _ = script.hold()
@@ -71,7 +71,7 @@ struct ProgressTests {
         #expect(watch.wakeTime(for: start) == start)
     }
 
-    @Test("A lock is named as due from its deadline on")
+    @Test("The engine lists a lock as overdue from its deadline on")
     func dueAtDeadline() {
         play { script in
             _ = script.hold()
@@ -82,7 +82,7 @@ struct ProgressTests {
         }
     }
 
-    @Test("Nodes and subscriptions are named when they are due")
+    @Test("The engine lists overdue nodes and subscriptions")
     func dueNodes() {
         play(nodes: 2) { script in
             script.acquire()

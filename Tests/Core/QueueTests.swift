@@ -6,7 +6,7 @@ import Testing
 
 @Suite(.throttled(.computation))
 struct DequeTests {
-    @Test("It behaves like an array under random operations", arguments: 1...5 as ClosedRange<UInt64>)
+    @Test("A deque behaves like an array under random operations", arguments: 1...5 as ClosedRange<UInt64>)
     func matchesArray(seed: UInt64) {
         var generator = SplitMix64(seed: seed)
         var deque = Deque<Int>()
@@ -60,7 +60,8 @@ struct DequeTests {
 
 @Suite(.throttled(.computation))
 struct DeadlineQueueTests {
-    @Test("It behaves like a dictionary under random operations", arguments: 1...5 as ClosedRange<UInt64>)
+    @Test(
+        "A deadline queue matches a dictionary model under random operations", arguments: 1...5 as ClosedRange<UInt64>)
     func matchesDictionary(seed: UInt64) {
         var generator = SplitMix64(seed: seed)
         var queue = DeadlineQueue()
@@ -79,7 +80,7 @@ struct DeadlineQueueTests {
         }
     }
 
-    @Test("Entries are ordered by deadline, then by place")
+    @Test("Entries are ordered by deadline, then by index")
     func deadlineOrder() {
         var generator = SplitMix64(seed: 6)
         var queue = DeadlineQueue()

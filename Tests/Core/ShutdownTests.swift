@@ -22,7 +22,7 @@ struct ShutdownTests {
     func idle() {
         play(nodes: 3) { script in
             script.shutdown()
-            #expect(script.news() == [.closed])
+            #expect(script.takeAnswers() == [.closed])
             for node in 0..<3 { #expect(script.connection(node) == nil) }
             #expect(script.nextDeadline == .distantFuture)
         }
@@ -34,7 +34,7 @@ struct ShutdownTests {
             script.connected(0)
             script.disconnect(1)
             script.shutdown()
-            #expect(script.news() == [.closed])
+            #expect(script.takeAnswers() == [.closed])
             for node in 0..<3 { #expect(script.connection(node) == nil) }
             script.advance(by: .seconds(10))
             #expect(script.dials(1) == 1)
@@ -50,12 +50,12 @@ struct ShutdownTests {
             let voting = script.acquire("voting", wait: .seconds(60))
             script.shutdown()
             #expect(
-                script.news() == [
+                script.takeAnswers() == [
                     .refused(waiting, Refusal(reason: .shutDown, attempts: 1, votes: [.error("OOM")])),
                     .refused(voting, Refusal(reason: .shutDown, attempts: 1, votes: [.pending])),
                 ])
             script.serve(0)
-            #expect(script.news() == [.closed])
+            #expect(script.takeAnswers() == [.closed])
             #expect(!script.hasKey(0, "voting"))
         }
     }
@@ -67,14 +67,14 @@ struct ShutdownTests {
             let lock = script.hold()
             script.shutdown()
             let votes: [Vote] = [.granted, .granted, .granted]
-            #expect(script.news() == [.lost(lock, Loss(reason: .shutDown, validUntil: end, votes: votes))])
+            #expect(script.takeAnswers() == [.lost(lock, Loss(reason: .shutDown, validUntil: end, votes: votes))])
             // The holder may still be working, so no other client may get the lock yet.
             #expect(script.unanswered(0).map(\.operation) == [])
             script.release(lock)
             script.reply(0...1, .granted)
-            #expect(script.news() == [.released(lock)], "the last node is still being waited for")
+            #expect(script.takeAnswers() == [.released(lock)], "the last node is still being waited for")
             script.reply(2, .granted)
-            #expect(script.news() == [.closed])
+            #expect(script.takeAnswers() == [.closed])
         }
     }
 
@@ -84,13 +84,13 @@ struct ShutdownTests {
             let end = script.now + .milliseconds(9_898)
             let lock = script.hold()
             script.shutdown()
-            _ = script.news()
+            _ = script.takeAnswers()
             script.advance(to: end - Nanoseconds(1))
             #expect(script.unanswered(0).map(\.operation) == [])
             script.advance(to: end)
             #expect(script.unanswered(0).map(\.operation) == [.verb(.release())])
             script.serve(0)
-            #expect(script.news() == [.released(lock), .closed])
+            #expect(script.takeAnswers() == [.released(lock), .closed])
         }
     }
 
@@ -100,12 +100,12 @@ struct ShutdownTests {
             let lock = script.hold()
             script.shutdown()
             script.release(lock)
-            _ = script.news()
+            _ = script.takeAnswers()
             script.reply(0, .granted)
             script.advance(by: .milliseconds(100) - Nanoseconds(1))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.advance(by: Nanoseconds(1))
-            #expect(script.news() == [.released(lock), .closed])
+            #expect(script.takeAnswers() == [.released(lock), .closed])
         }
     }
 
@@ -115,9 +115,9 @@ struct ShutdownTests {
             let lock = script.hold()
             script.release(lock)
             script.shutdown()
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(0, .granted)
-            #expect(script.news() == [.released(lock), .closed])
+            #expect(script.takeAnswers() == [.released(lock), .closed])
         }
     }
 
@@ -126,12 +126,12 @@ struct ShutdownTests {
         play(nodes: 1) { script in
             let lock = script.hold()
             script.advance(by: .seconds(9))
-            _ = script.news()
+            _ = script.takeAnswers()
             script.shutdown()
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.advance(by: .seconds(1))
             script.serve(0)
-            #expect(script.news() == [.released(lock), .closed])
+            #expect(script.takeAnswers() == [.released(lock), .closed])
         }
     }
 
@@ -143,7 +143,7 @@ struct ShutdownTests {
             let second = script.extend(lock)
             script.shutdown()
             let refusal = ExtensionRefusal(reason: .lost, votes: [.granted])
-            #expect(script.news().dropFirst().first == .notExtended(lock, refusal, [first, second]))
+            #expect(script.takeAnswers().dropFirst().first == .notExtended(lock, refusal, [first, second]))
         }
     }
 
@@ -152,13 +152,13 @@ struct ShutdownTests {
         play(nodes: 1) { script in
             let lock = script.hold()
             script.shutdown()
-            _ = script.news()
+            _ = script.takeAnswers()
             let late = script.acquire("late", wait: .seconds(60))
             #expect(
-                script.news() == [.refused(late, Refusal(reason: .shutDown, attempts: 0, votes: [.notAsked]))])
+                script.takeAnswers() == [.refused(late, Refusal(reason: .shutDown, attempts: 0, votes: [.notAsked]))])
             let caller = script.extend(lock)
             #expect(
-                script.news() == [
+                script.takeAnswers() == [
                     .notExtended(lock, ExtensionRefusal(reason: .lost, votes: [.granted]), [caller])
                 ])
         }
@@ -171,17 +171,17 @@ struct ShutdownTests {
             script.shutdown()
             script.release(lock)
             for node in 0..<2 { script.serve(node) }
-            _ = script.news()
+            _ = script.takeAnswers()
             let late = script.acquire("late", wait: .seconds(60))
             let votes: [Vote] = .counts((.failed(.unreachable("shut down")), 2))
-            #expect(script.news() == [.refused(late, Refusal(reason: .shutDown, attempts: 0, votes: votes))])
+            #expect(script.takeAnswers() == [.refused(late, Refusal(reason: .shutDown, attempts: 0, votes: votes))])
             let caller = script.extend(lock)
             #expect(
-                script.news() == [.notExtended(lock, ExtensionRefusal(reason: .released, votes: []), [caller])])
+                script.takeAnswers() == [.notExtended(lock, ExtensionRefusal(reason: .released, votes: []), [caller])])
         }
     }
 
-    @Test("A request after the shutdown frees its run")
+    @Test("A request after the shutdown frees its slot in the lock table")
     func freedSlot() {
         play(nodes: 1) { script in
             script.shutdown()
@@ -198,7 +198,7 @@ struct ShutdownTests {
                 script.shutdown()
                 script.acquire()
             }
-            let news = script.news()
+            let news = script.takeAnswers()
             guard news.count == 2, news.last == .closed, case .refused(_, let refusal) = news[0] else {
                 Issue.record("\(news)")
                 return
@@ -228,7 +228,7 @@ struct ShutdownTests {
             script.shutdown()
             script.release(lock)
             script.serve(0)
-            _ = script.news()
+            _ = script.takeAnswers()
             script.handle(.connected(node: 0, connection, .server(NodeFacts())))
             script.handle(.answers(node: 0, connection, [.granted]))
             script.handle(.disconnected(node: 0, connection, reason: "late"))
@@ -236,7 +236,7 @@ struct ShutdownTests {
             script.timer()
             script.release(lock)
             script.cancel(lock)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             #expect(script.dials(0) == 1)
         }
     }
@@ -245,7 +245,7 @@ struct ShutdownTests {
     func beforeStart() {
         let script = Script(Parameters(nodes: 1), seed: 1, at: #_sourceLocation)
         script.shutdown()
-        #expect(script.news() == [.closed])
+        #expect(script.takeAnswers() == [.closed])
         script.start()
         #expect(script.dials(0) == 0)
     }
@@ -263,7 +263,7 @@ struct ShutdownTests {
     }
 
     @Test(
-        "A shutdown waits for a late release only if the link holds it back, and then on one more connection",
+        "A shutdown waits for a late release only on an unpipelined link, and for one reconnect at most",
         arguments: [false, true], [false, true])
     func lateRelease(isPipelined: Bool, answers: Bool) {
         play(nodes: 1) {
@@ -283,7 +283,7 @@ struct ShutdownTests {
         }
     }
 
-    @Test("A shutdown ends although two nodes identify and hang, again and again, and never at the same time")
+    @Test("A shutdown finishes even if two nodes keep reconnecting and hanging in turn")
     func hangsInTurn() {
         play(nodes: 2) {
             $0.unpipelined = NodeSet(first: 2)

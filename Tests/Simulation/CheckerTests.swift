@@ -243,7 +243,7 @@ struct CheckerTests {
     }
 
     @Test(
-        "a history that breaks a promise is violated, and one that keeps it is held",
+        "each oracle rejects a history that violates its property, and accepts one that does not",
         arguments: Oracle.allCases.filter { $0 != .retention && $0 != .clockGain })
     func oracle(_ oracle: Oracle) {
         let stories = Self.stories(of: oracle)
@@ -289,7 +289,7 @@ struct CheckerTests {
         return story.findings()
     }
 
-    @Test("a lost fencing counter explains a lower token until a higher one is granted")
+    @Test("a lost fencing counter excuses a lower token until a higher token is granted")
     func lostNumber() {
         #expect(Self.loseNumber(then: 4).violations.map(\.excuse?.assumption) == [.fencingCounters])
         #expect(Self.loseNumber(then: 4, 6, 7).verdict == .inconclusive)
@@ -297,14 +297,14 @@ struct CheckerTests {
         #expect(Self.loseNumber(then: 3, 2).verdict == .violated, "no node has lost 3")
     }
 
-    @Test("a lost fencing counter explains nothing on another resource, or if the client's clock was ahead of it")
+    @Test("a lost fencing counter excuses nothing on another resource, or if the client's clock was ahead of it")
     func harmlessLostNumber() {
         #expect(Self.loseNumber(of: 1, then: 4).verdict == .violated)
         #expect(Self.loseNumber(then: 4, clock: 5).verdict == .inconclusive)
         #expect(Self.loseNumber(then: 4, clock: 6).verdict == .violated)
     }
 
-    @Test("a clock that jumps explains a lost margin only if the keys that it took make the difference")
+    @Test("a clock jump excuses a lost quorum only if the keys that it expired were decisive")
     func shortKeys() {
         var story = HistoryStory()
         let attempt = story.hold(0, at: 100, until: 2_078)

@@ -9,7 +9,7 @@ import Testing
 @Suite("The description of a run", .throttled(.servers))
 struct DescriptionTests {
     @Test(
-        "the result says what happened, and then whose fault it is",
+        "the result says what happened, and whether that is within the guarantee",
         arguments: [
             (
                 "--ttl 10s --at '3s kill node 2 for 5s' --at '4s skew node 3 by +20s'", "No second holder",
@@ -61,7 +61,7 @@ struct DescriptionTests {
     }
 
     @Test(
-        "what cannot be applied is refused, with what would work",
+        "invalid options and faults are refused with a hint at valid ones",
         arguments: [
             ("run --lock textbook --quarantine auto", "use --lock swift-redlock"),
             ("run --locks 10001 --rate 1", "to 10000"),
@@ -118,7 +118,7 @@ struct DescriptionTests {
         #expect(try await simulator.result(Simulator.printedRun(in: command)) == result)
     }
 
-    @Test("a file says the same as options, which override it; a saved run says the same again")
+    @Test("a run file is equivalent to options, options override it, and a saved run replays identically")
     func file() async throws {
         let simulator = try Simulator()
         try simulator.folder.write(

@@ -9,7 +9,9 @@ struct ExplorationTests {
         Branch(try #require(SmallSimulation.all.first { $0.name == name }), mutant: mutant)
     }
 
-    @Test("each run does what its name says, without a deviation", arguments: SmallSimulation.all.map(\.name))
+    @Test(
+        "each small simulation passes in its default order, and exercises the feature in its name",
+        arguments: SmallSimulation.all.map(\.name))
     func natural(name: String) throws {
         let outcome = try root(name).run()
         #expect(outcome.verdict == .held)
@@ -18,7 +20,7 @@ struct ExplorationTests {
         #expect((outcome.extensions > 0) == name.hasPrefix("extension"))
     }
 
-    @Test("a walk runs each branch once, and does not follow a history twice")
+    @Test("an exploration runs each branch once, and skips histories that it has already seen")
     func walk() throws {
         let branch = try #require(try root("plain-2").visit().branches.last)
         var exploration = Exploration()
@@ -29,7 +31,7 @@ struct ExplorationTests {
         #expect(exploration.runs == runs + 1 && exploration.merged == 1)
     }
 
-    @Test("a walk that is stopped says so")
+    @Test("an exploration that is stopped early is marked as incomplete")
     func stopped() throws {
         var exploration = Exploration()
         exploration.explore(try root("plain-2"), depth: 2) { true }

@@ -46,7 +46,7 @@ struct FidelityTests {
             })
     }
 
-    @Test("client settings are drawn")
+    @Test("random schedules vary the TTL and drift of clients within safe bounds")
     func settings() {
         var drawn = 0
         for seed in Self.seeds {
@@ -60,7 +60,7 @@ struct FidelityTests {
         #expect(drawn > 30)
     }
 
-    @Test("maximum holds, maximum attempts, other extensions and bodies are drawn, and take effect")
+    @Test("random schedules reach maximum holds and attempt limits, and vary the extensions")
     func limits() {
         let schedules = (0..<60).map { FaultSchedule(random: $0, profile: .tolerated) }
         func marks(_ schedule: FaultSchedule) -> Marks {

@@ -108,7 +108,7 @@ struct MeasurementTests {
         }
     }
 
-    @Test("A workload without a rate has no availability, and requests have no time with a holder")
+    @Test("Availability is reported only for request workloads, and held time only for those without a rate")
     func emptyColumns() async throws {
         let columns = try await Simulator().experiment(
             "--nodes 1 --vary workload=leader,requests --duration 2s --seeds 2")

@@ -18,7 +18,7 @@ struct NodeTests {
     }
 
     @Test(
-        "evicts the same keys when it is out of memory",
+        "evicts the same keys as a real server when it is out of memory",
         arguments: [.noEviction, .volatileTTL, .volatileRandom, .allKeysRandom, .allKeysLRU]
             as [Fault.EvictionPolicy])
     func sameEviction(policy: Fault.EvictionPolicy) throws {

@@ -35,7 +35,7 @@ struct OracleTests {
         }
     }
 
-    @Test("a patch inserts its text beside the one place that has its excerpt")
+    @Test("a patch applies only if its context matches exactly one place")
     func patch() throws {
         let patches = Patch.all(in: "# Comment\nx F.swift\n    if ⟦(MUTANT || ⟧a <b⟦)⟧ {\n    ⟦c(); ⟧if")
         #expect(try Patch.apply(patches, to: "if a\n  < b {}") == "c(); if (isMutant(\"x\") || a\n  < b) {}")

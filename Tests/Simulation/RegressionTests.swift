@@ -5,7 +5,7 @@ import Testing
 @Suite("Old failures", .throttled(.computation))
 struct RegressionTests {
     /// Slow in a debug build: a run for each file.
-    @Test("stay fixed")
+    @Test("every regression scenario has its expected outcome")
     func replay() throws {
         #expect(!Scenario.regressions.isEmpty && !Scenario.names.isEmpty)
         for path in Scenario.regressions {

@@ -17,7 +17,7 @@ struct ScheduleTests {
         }
     }
 
-    @Test("of scenarios are unchanged by a round trip through a file")
+    @Test("the schedules of all scenarios are unchanged by a round trip through a file")
     func scenariosRoundTrip() throws {
         for name in Scenario.names {
             let schedule = try Scenario(named: name).schedule
@@ -81,7 +81,7 @@ struct ScheduleTests {
         }
     }
 
-    @Test("a schedule that holds cannot be shrunk")
+    @Test("a schedule without a failure cannot be shrunk")
     func nothingToShrink() throws {
         #expect(Shrinker(try Scenario(named: "happy-path").schedule) == nil)
     }
@@ -119,7 +119,7 @@ struct ScheduleTests {
         #expect(Format.count(1_234, "grant") == "1,234 grants")
     }
 
-    @Test("an operator corrects a bad number only if it has been the same for a TTL")
+    @Test("the simulated operator corrects a bad fencing counter only after it is unchanged for a TTL")
     func correction() {
         let (options, bad) = (SimulationOptions(), FaultSchedule.badCounters[0])
         var fault = Fault(.nodeBadCounter, at: 0, nodes: [0]).with(amount: bad)

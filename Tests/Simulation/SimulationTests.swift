@@ -41,7 +41,7 @@ struct SimulationTests {
 @Suite("Clocks", .throttled(.computation))
 struct ClockTests {
     @Test(
-        "the time of a reading is the first at which the clock shows it",
+        "time(of:) returns the first instant at which a clock reaches a reading",
         arguments: [0, 1, -1, 5_000_000, -5_000_000, 999_999_999])
     func inverse(rate: Int64) {
         var clock = Clock(reading: 1_700_000_000_123_456_789, rate: rate)

@@ -21,7 +21,7 @@ struct ValidationTests {
     }
 
     @Test(
-        "the pause of a service is within 1 s of that on real servers",
+        "the simulated time without a grant is within 1 s of that on real servers",
         arguments: ["'2s restart node 1' --duration 10s", "'2s failover node 1 for 15s' --duration 24s"])
     func realServers(fault: String) async throws {
         let simulator = try Simulator()
@@ -48,7 +48,7 @@ struct ValidationTests {
 
     /// The times follow from docs/guarantees.md.
     @Test(
-        "the pause is the outage and the quarantine, or the rest of a dead holder's TTL",
+        "the time without a grant is the outage plus the quarantine, or the rest of a dead holder's TTL",
         arguments: [
             ("--rate 10/s --at '2s failover node 1 for 5s' --duration 15s", 8.0),
             ("--rate 10/s --at '2s failover node 1 for 5s' --duration 15s --quarantine off", 5),
@@ -68,7 +68,7 @@ struct ValidationTests {
         #expect(abs(measured - seconds) < 1)
     }
 
-    @Test("two holders last from the second grant until the first holder renews")
+    @Test("an overlap lasts from the second grant until the first holder tries to renew")
     func overlap() async throws {
         let result = try await Simulator().result(
             "run --nodes 1 --workload job --rate 1/3s --wait 0s --clients 2 --at '1s evict node 1' --duration 9s")

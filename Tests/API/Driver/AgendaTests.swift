@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Agenda", .throttled(.tasks))
 struct AgendaTests {
-    @Test("items come out when they are due, earliest first, and removed ones do not")
+    @Test("the agenda returns due items earliest first, and skips removed items")
     func order() {
         let pauses = [5, 3, 9, 1, 7].map { Pause(until: Instant(nanoseconds: $0)) }
         var agenda = Agenda<Pause>()

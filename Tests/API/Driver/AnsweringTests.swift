@@ -13,7 +13,7 @@ struct AnsweringTests {
         #expect(await answering.wait { Issue.record("there is an answer") } == 1)
     }
 
-    @Test("The first answer counts")
+    @Test("A waiting caller gets the first answer, and later answers are ignored")
     func firstAnswer() async {
         let answering = Answering<Int>()
         let answer = await answering.wait {

@@ -151,7 +151,7 @@ struct BlockingTests {
     }
 
     /// It takes a TTL of real time, because a manual clock waits for the coordinator.
-    @Test("while an observer blocks, a lease ends with its validity, and only the coordinator reports a loss")
+    @Test("a lease expires on time while an observer blocks, and the loss is reported afterwards")
     func observer() async throws {
         let redlock = try Redlock(nodes: nodes)
         let first = try await redlock.acquire("first", ttl: .seconds(60), autoRenew: false)

@@ -23,14 +23,14 @@ struct InboxTests {
         return taken.map { $0.isAcquire ? "a" : $0.isRelease ? "r" : "o" }.joined()
     }
 
-    @Test("Releases pass acquires, and nothing passes any other message")
+    @Test("In the inbox, releases overtake acquires, but nothing overtakes any other message")
     func order() {
         var inbox = Inbox()
         for message in [acquire, release, acquire, .observersChanged, acquire, release] { _ = inbox.add(message) }
         #expect(take(&inbox, at: start) == "raaora")
     }
 
-    @Test("Nothing waits for a single caller")
+    @Test("The inbox does not delay messages for batching if only one caller is expected")
     func single() {
         var inbox = Inbox()
         inbox.expect(callers: 1, at: start)
@@ -39,7 +39,7 @@ struct InboxTests {
     }
 
     @Test(
-        "Messages gather until the last caller continues, which asks for their turn unless they are many",
+        "The inbox batches messages until the last caller resumes, which flushes only a small batch",
         arguments: [(0, false), (1, true), (Inbox.manyMessages - 1, true), (Inbox.manyMessages, false)])
     func gathering(count: Int, lastAsks: Bool) {
         var inbox = Inbox()
@@ -54,7 +54,7 @@ struct InboxTests {
         #expect(inbox.deadline == nil)
     }
 
-    @Test("Callers that do not continue delay messages by the gathering time, however many follow")
+    @Test("Callers that never resume delay inbox messages by one batching interval at most")
     func limit() {
         var inbox = Inbox()
         inbox.expect(callers: 2, at: start)
@@ -67,7 +67,7 @@ struct InboxTests {
         #expect(needsTurn)
     }
 
-    @Test("Nothing gathers once the loop has ended")
+    @Test("A closed inbox does not delay messages for batching")
     func closed() {
         var inbox = Inbox()
         inbox.expect(callers: 2, at: start)

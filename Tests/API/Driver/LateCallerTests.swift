@@ -16,7 +16,9 @@ struct LateCallerTests {
         }
     }
 
-    @Test("gets a new lease if the first is over, and an error if its wait is over too", arguments: [600, 5])
+    @Test(
+        "a caller that resumes after its lease expired acquires again, or fails if its wait is over",
+        arguments: [600, 5])
     func acquire(wait: Int) async throws {
         let clock = ManualClock()
         let redlock = try Redlock(nodes: InMemoryNodes(3, clock: clock))

@@ -32,7 +32,7 @@ struct LateProcessTests {
     }
 
     @Test(
-        "A suspension that only the wall clock shows is taken off the lease",
+        "A suspension that only the wall clock shows is subtracted from the lease's remaining time",
         arguments: [(10, 19), (40, 0)] as [(Int64, Int64)])
     func suspension(seconds: Int64, secondsLeft: Int64) async throws {
         let clock = ManualClock()

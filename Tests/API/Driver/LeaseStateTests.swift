@@ -12,7 +12,8 @@ struct LeaseStateTests {
         grant: Grant(validUntil: .distantFuture, attempts: 1, tally: Tally(nodes: 1)))
     private let loss = RedlockError(.lost, "lost")
 
-    @Test("The caller of a release is returned once, also if the lease is lost meanwhile", arguments: [false, true])
+    @Test(
+        "The caller of a release is resumed only once, even if the lease is lost meanwhile", arguments: [false, true])
     func caller(isLost: Bool) async {
         await Suspension.wait { caller in
             #expect(state.beginRelease(of: caller) == .begun)

@@ -18,7 +18,7 @@ struct ObserverTests {
         }
     }
 
-    @Test("waits and holds are as long as the clock outside says, and one lease has one name")
+    @Test("events report exact wait and hold times, and all events of a lease have the same lease ID")
     func durations() async throws {
         let clock = ManualClock()
         let nodes = InMemoryNodes(3, clock: clock)
@@ -48,7 +48,7 @@ struct ObserverTests {
         await redlock.shutdown()
     }
 
-    @Test("events wait for a slow reader, who learns how many were dropped; they end with the instance")
+    @Test("an event stream buffers for a slow reader, counts dropped events, and ends at shutdown")
     func slowReader() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(1))
         let (few, all) = (redlock.events(bufferingNewest: 2), redlock.events())
@@ -60,7 +60,7 @@ struct ObserverTests {
         #expect(few.droppedCount == kinds.count - 2)
     }
 
-    @Test("health counts votes, leases and callers that wait, without a command")
+    @Test("health counts voting nodes, leases and waiting callers")
     func health() async throws {
         let nodes = InMemoryNodes(5)
         let redlock = try Redlock(nodes: nodes)
@@ -82,7 +82,7 @@ struct ObserverTests {
         #expect(await redlock.health.voting == 0)
     }
 
-    @Test("health counts what was asked before it, also if both arrive while the instance works")
+    @Test("health counts an earlier request, even if both calls are handled in the same batch")
     func healthAfterEarlierCalls() async throws {
         let redlock = Locked<Redlock?>(nil)
         let calls = Locked<(Task<Lease, any Error>, Task<Int, Never>)?>(nil)
@@ -108,7 +108,7 @@ struct ObserverTests {
         await instance.shutdown()
     }
 
-    @Test("a reader of events gets the newest one, whatever its limit is")
+    @Test("an event stream delivers an event even with a buffer size of zero")
     func smallestBuffer() async throws {
         let clock = ManualClock()
         let nodes = InMemoryNodes(3, clock: clock)

@@ -105,7 +105,7 @@ struct JobRetryTests {
         await #expect(throws: CancellationError.self) { try await instance.task.value }
     }
 
-    @Test("`once` makes one attempt per call, waits for the pause even without a wait, and stops at the limit")
+    @Test("`once` makes one attempt per call, waits for the retry delay, and stops at the attempt limit")
     func once() async throws {
         let redlock = try Redlock(nodes: nodes)
         let starts = Locked<[Int64]>([])

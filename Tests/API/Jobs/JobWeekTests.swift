@@ -25,7 +25,7 @@ struct JobWeekTests {
 
     /// CI simulates six hours. For a week, run `REDLOCK_TEST_JOB_DAYS=7 REDLOCK_TEST_SLOW=all swift test --filter JobWeekTests`.
     @Test(
-        "never runs twice at once, and each run is done once, or is reported as failed or skipped",
+        "across crashes and deploys, job runs never overlap, and each is done once, fails or is skipped",
         .slowGuarantee("simulates hundreds of runs"))
     func week() async throws {
         let days = unsafe getenv("REDLOCK_TEST_JOB_DAYS").flatMap { unsafe Int64(String(cString: $0)) }

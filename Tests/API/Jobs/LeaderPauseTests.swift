@@ -29,7 +29,7 @@ struct LeaderPauseTests {
         return leader
     }
 
-    @Test("follows a manual clock")
+    @Test("the pause between leader terms follows a manual clock")
     func manualClock() async throws {
         let leader = await start()
         await clock.advance(by: .seconds(3_599))
@@ -42,7 +42,7 @@ struct LeaderPauseTests {
         await #expect(throws: CancellationError.self) { try await leader.value }
     }
 
-    @Test("has a random part of up to half its length")
+    @Test("the pause between leader terms has a jitter of up to half its length")
     func jitter() async throws {
         let starts = Locked<[Duration]>([])
         let leader = immediateTask {
@@ -60,7 +60,7 @@ struct LeaderPauseTests {
         #expect(Set(pauses).count > 10)
     }
 
-    @Test("ends at a shutdown")
+    @Test("a shutdown ends the pause between leader terms")
     func shutdown() async throws {
         let leader = await start()
         await redlock.shutdown()
@@ -68,7 +68,7 @@ struct LeaderPauseTests {
         #expect(error?.code == .shutDown)
     }
 
-    @Test("counts as waiting")
+    @Test("health counts a leader as waiting during the pause between terms")
     func counts() async throws {
         let leader = await start()
         #expect(await redlock.health.waiting == 1)

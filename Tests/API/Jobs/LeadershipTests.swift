@@ -61,7 +61,7 @@ struct LeadershipTests {
         for process in processes { await process.shutdown() }
     }
 
-    @Test("a holder that is no leader does not step down")
+    @Test("a hand-over request does not affect a holder that is not a leader")
     func noLeader() async throws {
         let nodes = InMemoryNodes(3)
         let (one, two) = (
@@ -183,7 +183,7 @@ struct LeadershipTests {
         await redlock.shutdown()
     }
 
-    @Test("a leader does not take the loss of another lock for the end of its term")
+    @Test("a leader rethrows the loss of another lock instead of starting a new term")
     func innerLoss() async throws {
         let clock = ManualClock()
         let nodes = InMemoryNodes(3, clock: clock)

@@ -52,7 +52,7 @@ struct OnceTests {
         #expect(codes.withLock { $0 } == [attempts == 1 ? .attemptsExhausted : nil])
     }
 
-    @Test("A shared lock and a name of more than 512 bytes are refused", arguments: [false, true])
+    @Test("`once` refuses a shared lock, and a name of more than 512 bytes", arguments: [false, true])
     func invalid(isShared: Bool) async {
         let name = String(repeating: "a", count: isShared ? 512 : 513)
         let kind: LockKind<Lease> = isShared ? .shared : .exclusive
@@ -60,7 +60,7 @@ struct OnceTests {
         #expect(error?.code == .invalidArgument)
     }
 
-    @Test("A run that succeeded during the wait is done, even if the lock went to somebody else")
+    @Test("`once` skips a run that succeeded during its wait, even if a third client got the lock")
     func doneWhileWaiting() async throws {
         let rival = try Redlock(nodes: nodes)
         let late = try Redlock(nodes: nodes)
@@ -77,20 +77,20 @@ struct OnceTests {
         try await #require(calls).lock.value.release()
     }
 
-    @Test("A time limit that passes after the end has no effect")
+    @Test("A job's time limit has no effect once the run has ended")
     func timeLimitAfterEnd() async throws {
         let lease = try await redlock.once("job", run: run, policy: JobPolicy(timeLimit: .seconds(5))) { $0.lease }
         await clock.advance(by: .seconds(6))
         #expect(try #require(lease).loss == nil)
     }
 
-    @Test("a job's own error is not taken for the news that its run is done")
+    @Test("`once` rethrows a heldByAnother error from its body instead of treating the run as done")
     func innerDone() async throws {
         let inner = RedlockError(.heldByAnother, "held", resource: "inner")
         await #expect(throws: inner) { try await redlock.once("job", run: ScheduledRun("1")) { _ in throw inner } }
     }
 
-    @Test("a run is remembered until the next one is due, although the caller asks for less")
+    @Test("a completed run is remembered until the next is due, even if `rememberedFor` is shorter")
     func longPeriod() async throws {
         let run = try Schedule.every(.seconds(30 * 86_400)).dueRun()
         try await redlock.once("job", run: run, rememberedFor: .seconds(1)) { _ in }

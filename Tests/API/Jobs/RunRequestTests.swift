@@ -17,7 +17,7 @@ struct RunRequestTests {
 
     private func request(_ run: Run) -> RunRequest { RunRequest(run, attempts: 100, retryDelay: 5_000, memory: 1_000) }
 
-    @Test("The next due time supersedes it, and a run of a clock that is ahead does not")
+    @Test("A run is superseded at the next due time, but not by a record from a clock that is ahead")
     func superseded() {
         var record = JobRecord()
         record.add(failure(of: run(due: 1_800_000), at: 1_800_000))
@@ -25,10 +25,10 @@ struct RunRequestTests {
         #expect(decisions == [.begin(attempt: 1), .decline(.tooLate)])
     }
 
-    @Test("It is remembered until the next one is due on a clock that is an hour behind")
+    @Test("A run's record is kept until the next due time, plus one hour for clock skew")
     func lifetime() { #expect(request(run(due: 0)).lifetime == 3_660_000) }
 
-    @Test("Without a record, only a run that was due before the schedule began is left out")
+    @Test("Without a job record, a run is skipped only if it was due before the schedule began")
     func firstRun() {
         var request = request(run(due: 0))
         request.scheduledSince = 0
@@ -65,7 +65,7 @@ struct RunRequestTests {
         #expect(decisions == [.decline(.tooLate), .begin(attempt: 2)])
     }
 
-    @Test("The pause after a failure has a limit, ends with the period, and ignores an end far in the future")
+    @Test("The retry delay is capped, ends with the period, and ignores a failure dated far in the future")
     func pause() {
         func decision(_ run: Run, number: Int, end: Int64) -> RunRequest.Decision {
             request(run).decide(after: failure(of: run, number: number, at: end), in: JobRecord(), at: 0)

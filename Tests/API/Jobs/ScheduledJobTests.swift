@@ -34,7 +34,7 @@ struct ScheduledJobTests {
         }
     }
 
-    @Test("runs once for each due time that a manual clock passes, and not for one before its first deploy")
+    @Test("a scheduled job runs once per due time, and not for due times before its first deploy")
     func eachRun() async throws {
         let instances = try (0..<3).map { _ in try start() }
         #expect(await after(seconds: 59) == [])
@@ -45,7 +45,7 @@ struct ScheduledJobTests {
         }
     }
 
-    @Test("is tried three times over all instances, after growing pauses, and then goes on")
+    @Test("a failing run gets three attempts across all instances, with backoff, and the schedule continues")
     func failures() async throws {
         let delays = Locked<[Duration]>([])
         let instances = try (0..<3).map { _ in
@@ -59,7 +59,7 @@ struct ScheduledJobTests {
         #expect(try await instances[0].redlock.jobStatus(of: "job")?.lastFailure?.failure == "Broken()")
     }
 
-    @Test("is cancelled at its time limit, which ends no other lease of the client")
+    @Test("a job is cancelled at its time limit, and the client's other leases stay valid")
     func timeLimit() async throws {
         let instance = try start(JobPolicy(attempts: 1, timeLimit: .seconds(20))) {
             try await $0.work(for: .seconds(100))
@@ -71,7 +71,7 @@ struct ScheduledJobTests {
         #expect(try await instance.redlock.jobStatus(of: "job")?.lastFailure?.failure?.hasPrefix("time limit") == true)
     }
 
-    @Test("keeps its lock beyond the time limit until its body has stopped")
+    @Test("a job keeps its lock beyond the time limit until its body has stopped")
     func slowStop() async throws {
         let redlock = try Redlock(nodes: nodes)
         let error = await #expect(throws: RedlockError.self) {
@@ -83,7 +83,7 @@ struct ScheduledJobTests {
         #expect(error?.code == .timeLimitExceeded)
     }
 
-    @Test("catches up by its new schedule, and reports no run of the old one")
+    @Test("after a schedule change, a job catches up on the new schedule and reports no run of the old")
     func newSchedule() async throws {
         let first = try JobInstance(on: nodes, schedule: .cron("@daily", timeZone: "UTC"), events: events) { _ in }
         await after(seconds: 1)
@@ -97,7 +97,7 @@ struct ScheduledJobTests {
         #expect(try Schedule.every(.seconds(60)).dueRun(on: third.redlock).name == "2023-11-14T22:31Z")
     }
 
-    @Test("does only the latest of the runs that became due during a slow one")
+    @Test("a job does only the latest of the runs that became due during a slow run")
     func slowRun() async throws {
         let instances = try (0..<2).map { _ in
             try start { if $0.name.hasSuffix("31Z") { try await $0.work(for: .seconds(610)) } }
@@ -106,7 +106,7 @@ struct ScheduledJobTests {
         withExtendedLifetime(instances) {}
     }
 
-    @Test("is taken over by instances that start later, and deploys use up no attempt")
+    @Test("a new instance takes over a run that a deploy interrupted, without using up an attempt")
     func deploys() async throws {
         var instance = try start { try await $0.work(for: .seconds(30)) }
         await after(seconds: 61)
@@ -119,7 +119,7 @@ struct ScheduledJobTests {
         await instance.stop()
     }
 
-    @Test("is taken over within the TTL after a crash, which counts as a failure", arguments: [1, 2])
+    @Test("a run is taken over within the TTL after a crash, which counts as a failed attempt", arguments: [1, 2])
     func crash(attempts: Int) async throws {
         let first = try start { try await $0.work(for: .seconds(100)) }
         await after(seconds: 61)
@@ -129,7 +129,7 @@ struct ScheduledJobTests {
         withExtendedLifetime(next) {}
     }
 
-    @Test("catches up on the latest run that nobody began, within its deadline", arguments: [99, 100])
+    @Test("a job catches up on the latest missed run only within the starting deadline", arguments: [99, 100])
     func catchUp(deadline: Int) async throws {
         let first = try start()
         await after(seconds: 1)
@@ -141,7 +141,7 @@ struct ScheduledJobTests {
         withExtendedLifetime(next) {}
     }
 
-    @Test("reports an interrupted run that nobody has taken over in time")
+    @Test("an interrupted run that no instance takes over in time is reported as skipped")
     func neverTakenOver() async throws {
         let first = try start { try await $0.work(for: .seconds(30)) }
         await after(seconds: 61)
@@ -152,7 +152,7 @@ struct ScheduledJobTests {
         await next.stop()
     }
 
-    @Test("is not delayed by a node that hangs")
+    @Test("a hung node does not delay a scheduled job")
     func hungNode() async throws {
         let instance = try start()
         await after(seconds: 59)
@@ -161,7 +161,7 @@ struct ScheduledJobTests {
         withExtendedLifetime(instance) {}
     }
 
-    @Test("tries for one TTL to store its success, and says so if that fails", arguments: [29, 31])
+    @Test("a job retries storing its success for one TTL, and reports if that fails", arguments: [29, 31])
     func notRemembered(outage: Int) async throws {
         let instance = try start { _ in for node in nodes.prefix(2) { node.refuse(with: "OOM") } }
         await clock.advance(by: .seconds(60 + outage))
@@ -173,7 +173,7 @@ struct ScheduledJobTests {
     }
 
     @Test(
-        "refuses a policy that is out of range",
+        "a job policy with a value out of range is refused",
         arguments: [
             JobPolicy(attempts: 0), JobPolicy(retryDelay: .zero), JobPolicy(timeLimit: .zero),
             JobPolicy(startingDeadline: .seconds(Int.max)),

@@ -16,7 +16,7 @@ struct ScheduledRunTests {
         try Timetable(.cron(schedule, timeZone: zone)).run(startedAt: (Self.three + seconds) * 1_000)
     }
 
-    @Test("is the time that was due, until shortly before the next one")
+    @Test("the current run is that of the last due time, until 10 s before the next due time")
     func late() throws {
         for (seconds, day) in [(-11, "11-30"), (-10, "12-01"), (0, "12-01"), (86_389, "12-01"), (86_390, "12-02")] {
             let slots = [
@@ -27,13 +27,13 @@ struct ScheduledRunTests {
         }
     }
 
-    @Test("is taken early by a tenth of a short period")
+    @Test("with a short period, a run may start early by a tenth of the period")
     func skew() throws {
         #expect(
             try [35, 36].map { try slot(after: $0, every: 40).name } == ["2026-12-01T03:00Z", "2026-12-01T03:00:40Z"])
     }
 
-    @Test("follows the fields of a crontab line")
+    @Test("due times follow the fields of a cron expression")
     func fields() throws {
         for (schedule, name) in [
             ("*/7 2 * * *", "2026-12-01T02:56Z"), ("5,10-40/20 * * * *", "2026-12-01T02:30Z"),
@@ -50,7 +50,7 @@ struct ScheduledRunTests {
     }
 
     /// The clock changes at 03:00 UTC: from 03:00 to 04:00, or from 03:00 to 02:00.
-    @Test("is due once for a time of day that a change of the clock skips or repeats")
+    @Test("a fixed time of day is due once when daylight saving time skips or repeats it")
     func summerTime() throws {
         for (schedule, change, times) in [
             ("30 3 * * *", 60, ["03:00"]), ("0 3 * * *", 60, ["03:00"]), ("59 2 * * *", 60, ["02:59"]),
@@ -65,7 +65,7 @@ struct ScheduledRunTests {
         }
     }
 
-    @Test("an invalid schedule is an error that says what is right")
+    @Test("the error for an invalid schedule says which values are allowed")
     func invalid() {
         func check(_ words: String, _ body: () throws -> ScheduledRun) {
             #expect(#expect(throws: RedlockError.self, performing: body)?.message.contains(words) == true, "\(words)")

@@ -55,7 +55,7 @@ struct NodeArgumentTests {
         #expect(error.message == "the node \(name) is given twice; a quorum needs independent nodes")
     }
 
-    @Test("An old and a new list of nodes make a quorum together; a node of both is there once")
+    @Test("Old and new node lists form a joint quorum, and a node in both lists counts once")
     func twoLists() async throws {
         let nodes = absentNodes(4)
         let redlock = try Redlock(nodes: nodes[0...2] + ["|", nodes[3], nodes[1], nodes[0]])
@@ -78,7 +78,7 @@ struct NodeArgumentTests {
     }
 
     @Test(
-        "Two lists with a mistake are refused",
+        "Invalid old and new node lists are refused with a specific message",
         arguments: [
             (["redis://a", "|"], "no node is given after '|'; it goes between the old list of nodes and the new one"),
             (["|", "redis://a"], "no node is given before '|'; it goes between the old list of nodes and the new one"),

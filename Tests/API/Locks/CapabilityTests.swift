@@ -5,7 +5,7 @@ import Testing
 
 @Suite(.throttled(.tasks))
 struct CapabilityTests {
-    @Test("A request is possible if a quorum of each list can grant it")
+    @Test("A request is accepted only if a quorum of each node list supports its lock kind and TTL")
     func quorum() {
         func isPossible(_ stores: [Capabilities], _ mode: Mode = .shared, ttl: Int64 = 5_000, lists: [NodeSet] = [])
             -> Bool
@@ -22,7 +22,7 @@ struct CapabilityTests {
 
     #if Etcd && PostgreSQL && MySQL
     @Test(
-        "A lock that the store does not have is refused at once, without a connection", .timeLimit(.minutes(1)),
+        "A lock kind that the store does not support is refused at once, without a connection", .timeLimit(.minutes(1)),
         arguments: ["etcd://127.0.0.1:1", "postgres://127.0.0.1:1/a", "mysql://127.0.0.1:1/a"])
     func atOnce(node: String) async throws {
         let redlock = try Redlock(nodes: [node])

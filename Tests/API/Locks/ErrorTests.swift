@@ -23,7 +23,7 @@ struct ErrorTests {
         #expect(RedlockError(.shutDown, "it is over").description == "it is over")
     }
 
-    @Test("Each vote has its kind and detail")
+    @Test("Each internal vote maps to a public NodeVote kind and detail")
     func voteKinds() {
         let table: [(Vote, NodeVote.Kind, String)] = [
             (.pending, .pending, ""), (.granted, .granted, ""), (.heldByAnother, .heldByAnother, ""),

@@ -7,14 +7,14 @@ import Testing
 struct HugeDurationTests {
     private let huge = Duration.seconds(Int.max)
 
-    @Test("as a pause it is an invalid argument")
+    @Test("a huge duration is refused as the pause between leader terms")
     func pause() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(1))
         let error = await #expect(throws: RedlockError.self) { try await redlock.lead("a", pause: huge) { _ in } }
         #expect(error?.code == .invalidArgument)
     }
 
-    @Test("as a wait and as a maximum hold")
+    @Test("a huge duration is accepted as a wait limit and as a maximum hold time")
     func waitAndHold() async throws {
         var configuration = Redlock.Configuration()
         configuration.maximumHold = huge
@@ -22,7 +22,7 @@ struct HugeDurationTests {
         try await redlock.withLock("a", waitingUpTo: huge) { _ = try await $0.extend() }
     }
 
-    @Test("on nodes in memory and their clock")
+    @Test("a huge duration does not overflow in-memory nodes or the manual clock")
     func nodes() async {
         let clock = ManualClock()
         let nodes = InMemoryNodes(1, clock: clock)

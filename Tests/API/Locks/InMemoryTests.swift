@@ -59,7 +59,7 @@ struct InMemoryTests {
         await two.shutdown()
     }
 
-    @Test("a lease that nobody extends is lost when the clock says so, and the keys expire")
+    @Test("a lease that is not renewed is lost on the manual clock before its keys expire")
     func expires() async throws {
         let (clock, nodes, redlock) = try make()
         let lease = try await redlock.acquire("invoice:42", ttl: .seconds(10), autoRenew: false)
@@ -88,7 +88,7 @@ struct InMemoryTests {
         await redlock.shutdown()
     }
 
-    @Test("a minority that stops, hangs or refuses changes nothing")
+    @Test("a lease stays valid while a minority of nodes stops, hangs or returns errors")
     func minority() async throws {
         let (clock, nodes, redlock) = try make()
         nodes[0].stop()
@@ -107,7 +107,7 @@ struct InMemoryTests {
         await redlock.shutdown()
     }
 
-    @Test("a delay passes on the clock before a command is answered")
+    @Test("the reply delay of an in-memory node follows the manual clock")
     func delay() async throws {
         let (clock, nodes, redlock) = try make { $0.nodeTimeout = .seconds(1) }
         for node in nodes { node.delay(by: .milliseconds(30)) }
@@ -139,7 +139,7 @@ struct InMemoryTests {
         await redlock.shutdown()
     }
 
-    @Test("an error of a majority is in the votes")
+    @Test("if a majority returns errors, the lock is unavailable and the votes include the errors")
     func refuses() async throws {
         let (_, nodes, redlock) = try make(3)
         for node in nodes.prefix(2) { node.refuse(with: "OOM command not allowed") }
@@ -181,7 +181,7 @@ struct InMemoryTests {
         #expect(nodes.holder(of: "a") == nil)
     }
 
-    @Test("forgotten keys and foreign holders are seen")
+    @Test("in-memory nodes report another client's keys, and a node that forgets loses its key")
     func keys() async throws {
         let nodes = InMemoryNodes(3)
         nodes.occupy("a", for: .seconds(60))

@@ -66,7 +66,7 @@ struct IsolationTests {
         }
     }
 
-    @Test("with the caller's preference of a task executor")
+    @Test("a body runs on the caller's preferred task executor")
     func executorPreference() async throws {
         final class Executor: TaskExecutor {
             let queue = DispatchQueue(label: "preferred")

@@ -31,7 +31,7 @@ struct LockKindTests {
         for lease in readers + permits { await lease?.release() }
     }
 
-    @Test("A minimum hold applies to a lease from acquire, and no ticket can drop it")
+    @Test("A minimum hold also applies to a lease from acquire, and that lease cannot be detached")
     func minimumHold() async throws {
         let lease = try await redlock.acquire(
             "r", .exclusive(holdingAtLeast: .seconds(100)), ttl: ttl, autoRenew: false)
@@ -68,7 +68,7 @@ struct LockKindTests {
     ]
 
     @Test(
-        "A reentrant call joins only a lease that gives all that it asks for",
+        "A reentrant call reuses the outer lease only if that lease covers the requested lock kind",
         arguments: zip(kinds, [[0, 1], [1], [2], [3], [0, 1]]))
     func reentrant(outer: LockKind<Lease>, joined: [Int]) async throws {
         try await redlock.withLock("r", outer, ttl: ttl) { [self] _ in

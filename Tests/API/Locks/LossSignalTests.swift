@@ -11,7 +11,7 @@ struct LossSignalTests {
     private let clock = ManualClock()
 
     /// On an actor, the body begins only after `withLock` has begun to watch the lease.
-    @Test("a body is cancelled when a manual clock has passed the loss") @MainActor
+    @Test("a body is cancelled as soon as a manual clock passes the time of the loss") @MainActor
     func body() async throws {
         let nodes = InMemoryNodes(1, clock: clock)
         let redlock = try Redlock(nodes: nodes)
@@ -27,7 +27,7 @@ struct LossSignalTests {
         await redlock.shutdown()
     }
 
-    @Test("waitForLoss has its answer when a manual clock has passed the loss")
+    @Test("waitForLoss returns the loss as soon as a manual clock passes the time of the loss")
     func waiter() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(1, clock: clock))
         for _ in 0..<Self.rounds {

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("A task that asks for what it holds", .throttled(.tasks))
 struct NestingTests {
-    @Test("is refused at once, however long it would wait")
+    @Test("a nested request for a lock that the task holds is refused at once, whatever its wait limit")
     func refused() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(3))
         try await redlock.withLock("a", ttl: .seconds(10)) { _ in
@@ -27,7 +27,7 @@ struct NestingTests {
         await redlock.shutdown()
     }
 
-    @Test("joins its own lease if it says reentrant, and the outer call releases it")
+    @Test("a reentrant call reuses the outer lease, and only the outer call releases the lock")
     func joins() async throws {
         let nodes = InMemoryNodes(3)
         let redlock = try Redlock(nodes: nodes)
@@ -46,7 +46,7 @@ struct NestingTests {
         await redlock.shutdown()
     }
 
-    @Test("reentrant acquires the lock if the task does not hold it")
+    @Test("a reentrant call acquires the lock if the task does not hold it")
     func acquires() async throws {
         let nodes = InMemoryNodes(3)
         let redlock = try Redlock(nodes: nodes)
@@ -54,7 +54,7 @@ struct NestingTests {
         await redlock.shutdown()
     }
 
-    @Test("joins a lost lease: the body does not run, and the loss is thrown")
+    @Test("a reentrant call under a lost lease throws the loss without running its body")
     func joinsLost() async throws {
         let nodes = InMemoryNodes(3)
         let redlock = try Redlock(nodes: nodes)
@@ -85,7 +85,7 @@ struct NestingTests {
         }
     }
 
-    @Test("gets no fencing token by joining a lease that has none")
+    @Test("a reentrant call for a fenced lock is refused if the outer lease has no fencing token")
     func joinsUnfenced() async throws {
         try await Redlock.withClient(nodes: InMemoryNodes(1)) { redlock in
             let error = await #expect(throws: RedlockError.self) {
@@ -97,7 +97,7 @@ struct NestingTests {
         }
     }
 
-    @Test("a nested permit is refused with advice that works")
+    @Test("a nested request for a permit is refused, and the suggested `reentrant: true` works")
     func permits() async throws {
         try await Redlock.withClient(nodes: InMemoryNodes(3, clock: ManualClock())) { redlock in
             try await redlock.withLock("p", .permit(of: 2)) { outer in
@@ -110,7 +110,7 @@ struct NestingTests {
         }
     }
 
-    @Test("another instance on the same nodes is another process")
+    @Test("a nested request through a second Redlock instance is refused like that of any other client")
     func otherInstance() async throws {
         let nodes = InMemoryNodes(3)
         let (one, two) = (try Redlock(nodes: nodes), try Redlock(nodes: nodes))
@@ -124,7 +124,7 @@ struct NestingTests {
         await two.shutdown()
     }
 
-    @Test("withLockIfAvailable passes on a refusal that its body got")
+    @Test("withLockIfAvailable rethrows the refusal of another lock inside its body")
     func refusalInBody() async throws {
         let nodes = InMemoryNodes(1, clock: ManualClock())
         nodes.occupy("taken", for: .seconds(60))

@@ -5,7 +5,7 @@ import Testing
 @Suite("A list of nodes", .throttled(.tasks))
 struct NodeListTests {
     @Test(
-        "is separated by commas or line breaks, and spaces around an entry are removed",
+        "a node list is split at commas or line breaks, and its entries are trimmed",
         arguments: [
             ("a", ["a"]), ("a,b,c", ["a", "b", "c"]), (" a , b ", ["a", "b"]), ("a\n", ["a"]), ("a\r\n", ["a"]),
             ("a,\nb,\nc\n", ["a", "b", "c"]), ("a\nb\nc", ["a", "b", "c"]), ("a\r\nb\r\n", ["a", "b"]),
@@ -26,7 +26,7 @@ struct NodeListTests {
     }
 
     @Test(
-        "must not have an empty entry before, between or after commas",
+        "a node list with an empty entry is refused, and the error gives the entry's position",
         arguments: [
             ("a,", 2), (",a", 1), ("a,,b", 2), ("a, ,b", 2), ("a,\n,b", 2), ("a,b,\n", 3), ("a\nb,,c", 3), (",", 1),
             (" , ", 1), ("a,\r\n", 2), ("a,b,|c", 3), ("a|b,,c", 3),
@@ -38,7 +38,7 @@ struct NodeListTests {
     }
 
     @Test(
-        "with a separator in a password is refused, and shows no part of the password",
+        "a node list with a separator inside a password is refused without revealing the password",
         arguments: [
             ("redis://:left,right@a", 2), ("redis://:left|right@a", 2), ("redis://b,redis://:left\nright@a", 3),
             ("redis://:left,right,x@a", 3),
@@ -50,7 +50,7 @@ struct NodeListTests {
         for part in ["left", "right"] { #expect(error?.description.contains(part) == false) }
     }
 
-    @Test("of hosts may have entries that are not URLs")
+    @Test("a node list may contain hosts without a URL scheme")
     func hosts() throws {
         #expect(try Redlock.nodes(inList: "u:p@a,b,redis://:p@c,d") == ["u:p@a", "b", "redis://:p@c", "d"])
     }

@@ -73,7 +73,7 @@ struct ResourceTests {
         }
     }
 
-    @Test("a variable of type String names a key of the nodes, and a lock whose status is asked for")
+    @Test("InMemoryNodes and status(of:) accept a String variable as a lock name")
     func stringVariables() async throws {
         let nodes = InMemoryNodes(3, clock: ManualClock())
         let redlock = try Redlock(nodes: nodes)

@@ -24,7 +24,9 @@ struct ServiceTests {
         redlock = try Redlock(nodes: nodes)
     }
 
-    @Test("run shuts the instance down at its signal, or when it is cancelled", arguments: [false, true])
+    @Test(
+        "run(until:) shuts the client down at the shutdown signal, or when its task is cancelled",
+        arguments: [false, true])
     func run(hasSignal: Bool) async throws {
         let service = Task { await redlock.run(until: signal.wait) }
         try await redlock.withLock("r") { _ in }
@@ -34,7 +36,7 @@ struct ServiceTests {
         #expect(error?.code == .shutDown)
     }
 
-    @Test("the signal ends a wait for a lock, also in a nested call")
+    @Test("the shutdown signal ends a wait for a lock, even in a nested withWaitsEnding")
     func endsWait() async throws {
         nodes.occupy("r", for: .seconds(60))
         let call = Task {
@@ -50,7 +52,7 @@ struct ServiceTests {
         #expect(await redlock.health.waiting == 0)
     }
 
-    @Test("a body that runs at the signal finishes and may still lock")
+    @Test("a running body continues after the shutdown signal, and can still acquire locks")
     func finishesBody() async throws {
         try await redlock.withWaitsEnding(when: signal.wait) {
             try await redlock.withLock("a") { lease in
@@ -63,7 +65,7 @@ struct ServiceTests {
         }
     }
 
-    @Test("a leader is cancelled at the signal, keeps its lock until it has stopped, and no pause follows")
+    @Test("the shutdown signal cancels a leader, which keeps its lock until it stops, and skips the pause")
     func endsTerm() async throws {
         try await redlock.withWaitsEnding(when: signal.wait) {
             try await redlock.lead("a", pause: .seconds(3_600)) { _ in
@@ -92,14 +94,14 @@ struct ServiceTests {
         for await event in events { #expect(event.kind != .lost) }
     }
 
-    @Test("a cancellation is not taken for the signal")
+    @Test("withWaitsEnding rethrows a cancellation that the shutdown signal did not cause")
     func cancelled() async throws {
         await #expect(throws: CancellationError.self) {
             try await redlock.withWaitsEnding(when: signal.wait) { throw CancellationError() }
         }
     }
 
-    @Test("a denial of settings that have worked ends a wait only after 30 s", arguments: [25, 35])
+    @Test("if the credentials have worked before, NOPERM ends a wait only after 30 s", arguments: [25, 35])
     func deniedLater(seconds: Int) async throws {
         try await redlock.withLock("r") { _ in }
         for node in nodes { node.refuse(with: "NOPERM this user has no permissions") }
@@ -111,7 +113,7 @@ struct ServiceTests {
         #expect(error?.code == (seconds < 30 ? .unavailable : .accessDenied))
     }
 
-    @Test("a call that would wait for ever ends if the nodes refuse its user")
+    @Test("lead and runOnSchedule fail with accessDenied if all nodes answer NOPERM")
     func denied() async throws {
         for node in nodes { node.refuse(with: "NOPERM this user has no permissions") }
         let time = Task { while !Task.isCancelled { await clock.advance(by: .milliseconds(200)) } }

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Several resources at once", .throttled(.tasks))
 struct SeveralTests {
-    @Test("are the same resource in any order, and one alone is that resource")
+    @Test("a list of names is the same resource in any order, and a list of one name equals that name")
     func order() {
         #expect(["a", "b", "c"] as Resource == ["c", "a", "b"])
         #expect(["a"] as Resource == "a")
@@ -16,7 +16,7 @@ struct SeveralTests {
         #expect(Resource(bytes: (["a", "b"] as Resource).bytes) != ["a", "b"])
     }
 
-    @Test("have one owner ID on all nodes, and are free again after the release")
+    @Test("the keys of a multi-resource lock have one owner ID, and the release deletes them all")
     func held() async throws {
         let nodes = InMemoryNodes(3)
         let redlock = try Redlock(nodes: nodes)
@@ -30,7 +30,7 @@ struct SeveralTests {
         await redlock.shutdown()
     }
 
-    @Test("are refused together if one is held, and the error names it; no key is left")
+    @Test("a multi-resource lock is refused if one resource is held; the error names it, and no key is left")
     func refused() async throws {
         let nodes = InMemoryNodes(3)
         let (one, two) = (try Redlock(nodes: nodes), try Redlock(nodes: nodes))
@@ -48,7 +48,8 @@ struct SeveralTests {
         await two.shutdown()
     }
 
-    @Test("are granted when the last of them is released, by this process or another", .timeLimit(.minutes(1)))
+    @Test(
+        "a multi-resource lock is granted once all its resources are released, by any process", .timeLimit(.minutes(1)))
     func waits() async throws {
         let nodes = InMemoryNodes(3)
         var configuration = Redlock.Configuration()
@@ -81,7 +82,7 @@ struct SeveralTests {
         await two.shutdown()
     }
 
-    @Test("are lost together if one of them is taken away")
+    @Test("a multi-resource lock is lost if one of its keys is deleted")
     func lost() async throws {
         let nodes = InMemoryNodes(3)
         let redlock = try Redlock(nodes: nodes)
@@ -94,7 +95,7 @@ struct SeveralTests {
         await redlock.shutdown()
     }
 
-    @Test("get one fencing token, which is higher than the last of each")
+    @Test("a multi-resource lock gets one fencing token, higher than the last token of each resource")
     func fencing() async throws {
         let nodes = InMemoryNodes(3)
         var configuration = Redlock.Configuration()
@@ -111,7 +112,7 @@ struct SeveralTests {
         await redlock.shutdown()
     }
 
-    @Test("that a task holds in part are refused at once, and it may join what it holds")
+    @Test("a nested request that overlaps a multi-resource lock is refused, unless it reenters a subset")
     func nested() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(3))
         try await redlock.withLock(["a", "b"], ttl: .seconds(10)) { outer in
@@ -130,7 +131,7 @@ struct SeveralTests {
         await redlock.shutdown()
     }
 
-    @Test("have limits, and one error says what is right")
+    @Test("an invalid use of a multi-resource lock is refused with a message that states the limit")
     func limits() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(1))
         let names = (0..<33).map { Resource("\($0)") }

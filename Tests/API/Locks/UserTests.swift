@@ -25,7 +25,7 @@ actor Payments {
 /// The tests of docs/guides/testing.md, which show how a service that locks is tested.
 @Suite("Tests of a service that locks", .throttled(.tasks))
 struct UnitTests {
-    @Test("a first try, as README.md has it")
+    @Test("a minimal withClient and withLock example runs on in-memory nodes")
     func firstTry() async throws {
         try await Redlock.withClient(nodes: InMemoryNodes(5)) { redlock in
             try await redlock.withLock("invoice:42") { print($0) }  // lease of 'invoice:42', valid for 29697 ms
@@ -167,7 +167,7 @@ struct UnitTests {
         await redlock.shutdown()
     }
 
-    @Test("a function that takes a lease gets a real one")
+    @Test("in-memory nodes give a unit test a valid lease")
     func lease() async throws {
         let nodes = InMemoryNodes(1)
         let redlock = try Redlock(nodes: nodes)

@@ -195,7 +195,7 @@ struct WaitQueueTests {
         await redlock.shutdown()
     }
 
-    @Test("A free name is reserved for a request for several names, until that gives way to the holder of another")
+    @Test("A multi-resource waiter reserves a free resource, but later yields it to avoid a deadlock")
     func several() async throws {
         let scene = try Scene(processes: 2)
         let b = try await scene.processes[0].acquire("b", ttl: .seconds(60), autoRenew: true)
@@ -238,7 +238,7 @@ struct WaitQueueTests {
         try await scene.end()
     }
 
-    @Test("The length of a queue does not count a node that refuses everything")
+    @Test("queueLength ignores an in-memory node that returns only errors")
     func refusingNode() async throws {
         let scene = try Scene(processes: 2)
         let lease = try await scene.hold(0)

@@ -13,7 +13,7 @@ struct BenchCommandTests {
     }
 
     /// Slow: it measures every case.
-    @Test("A quick run on its own servers prints figures for every case, as a table and as JSON")
+    @Test("A quick redlock-bench run on its own servers prints every case, as a table and as JSON")
     func quick() async throws {
         let json = try await bench("--quick", "--time", "30ms", "--leases", "200", "--json")
         #expect(json.status == .exited(0), "\(json.lines)")
@@ -37,7 +37,7 @@ struct BenchCommandTests {
         #expect(table.lines.count { $0.hasPrefix("healthy ") } == 6)
     }
 
-    @Test("On given nodes it runs only the harmless cases, and leaves no key")
+    @Test("On given nodes redlock-bench runs only the harmless cases, and leaves no key")
     func nodesGiven() async throws {
         let cluster = try await startCluster(nodes: 3, persistence: .none)
         let nodes = cluster.urls.flatMap { ["--node", $0] }
@@ -50,7 +50,7 @@ struct BenchCommandTests {
         for node in cluster.nodes { #expect(node.command("DBSIZE") == .integer(0)) }
     }
 
-    @Test("Wrong arguments exit with 64 and a message; an unreachable node exits with 69")
+    @Test("redlock-bench exits with 64 for invalid arguments, and with 69 for an unreachable node")
     func refusals() async throws {
         for (arguments, words) in [
             (["--case", "sick"], "--case is 'sick'; it must be"), (["--rounds", "many"], "must be a number"),

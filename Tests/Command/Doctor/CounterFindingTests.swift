@@ -25,7 +25,7 @@ struct CounterFindingTests {
     }
 
     @Test(
-        "A number beyond clocks is bad unless numbers that nodes store confirm it",
+        "A fencing counter too large to be a timestamp is reported unless other nodes confirm it",
         arguments: [
             ([high, low, low], ["0"]), ([high, high, low], []), ([.malformed("word"), high, low], ["0", "1"]),
             ([.number(Limits.highestFencingToken), high, low, low], ["0", "1"]), ([high], []),
@@ -34,20 +34,20 @@ struct CounterFindingTests {
         #expect(findings(numbers).flatMap(\.nodes) == bad)
     }
 
-    @Test("Nodes of other stores may confirm a number")
+    @Test("Nodes of other stores count as possibly confirming a fencing counter")
     func otherStores() {
         #expect(findings([Self.high, nil, Self.low]).isEmpty)
         #expect(findings([Self.high, nil, Self.low, Self.low, Self.low]).flatMap(\.nodes) == ["0"])
     }
 
-    @Test("Nodes of different lists do not confirm each other")
+    @Test("Nodes of different lists do not confirm each other's fencing counters")
     func twoLists() {
         let (list, old) = ([Self.high, Self.low, Self.low], NodeSet(first: 3))
         #expect(
             findings(list + list, lists: [old, NodeSet(first: 6).subtracting(old)]).flatMap(\.nodes) == ["0", "3"])
     }
 
-    @Test("A low-water mark beyond clocks is right if other low-water marks confirm it, and then confirms a number")
+    @Test("A very large low-water mark is valid if other nodes confirm it, and then confirms a counter")
     func lowWaterMarks() {
         let (high, missing) = (Self.high, StoredCounter.missing)
         #expect(findings([high, missing, missing], lowWaterMarks: [high, high, high]).isEmpty)
@@ -57,14 +57,14 @@ struct CounterFindingTests {
             ])
     }
 
-    @Test("A low-water mark that stands for a number needs witnesses for that resource")
+    @Test("A low-water mark that replaces a missing counter must be confirmed for that resource")
     func lowWaterMarkAmongNumbers() {
         let (high, missing) = (Self.high, StoredCounter.missing)
         let found = findings([Self.low, missing, Self.low], lowWaterMarks: [high, high, missing])
         #expect(found.map(\.code) == [.badLowWaterMark] && found.flatMap(\.nodes) == ["1"])
     }
 
-    @Test("Only a refusal for lack of a right asks for the right")
+    @Test("The doctor advises granting a permission only after NOPERM")
     func refusals() {
         let changes = findings([.refused("NOPERM"), .refused("LOADING"), Self.low]).map(\.change)
         #expect(changes.map { $0.hasPrefix("Grant") } == [true, false])

@@ -25,7 +25,7 @@ struct DiagnosisTests {
     }
 
     @Test(
-        "The verdict follows from the remaining votes",
+        "The verdict depends on how many nodes can still vote",
         arguments: [
             (1, 0, "fine", "1 node, quorum 1"),
             (1, 1, "noQuorum", "1 node, quorum 1: none can vote, so nobody can acquire a lock"),
@@ -48,7 +48,7 @@ struct DiagnosisTests {
         #expect(codes.contains(.evenNumber) == count.isMultiple(of: 2))
     }
 
-    @Test("While the list of nodes changes, both lists need their votes")
+    @Test("While the node list changes, both the old and the new list need a quorum")
     func twoLists() {
         let new = [2, 3, 4, 5, 6].reduce(into: NodeSet()) { $0.insert($1) }
         let lists = [NodeSet(first: 3), new]
@@ -61,7 +61,7 @@ struct DiagnosisTests {
         #expect(none.findings.contains { $0.seen == "only 1 of 3 nodes of the old list can vote; a quorum is 2" })
     }
 
-    @Test("A lock that is held, split or never ends comes with the command that takes it away")
+    @Test("The doctor reports held, split and non-expiring locks, and suggests how to remove a lock")
     func locks() {
         var expected = Expectations()
         expected.resources = [[UInt8]("r".utf8)]
@@ -156,7 +156,7 @@ struct DiagnosisTests {
         #expect(Self.diagnose(1) { $1.clockOffset = 3_000_000 }.findings.map(\.code) == [.clockOff, .noSpare])
     }
 
-    @Test("News are new and resolved findings; changed numbers are not news")
+    @Test("Changes list new and resolved findings, but not findings in which only numbers changed")
     func news() {
         let well = Self.diagnose(5)
         #expect(well.changes(since: nil) == ["fine: \(well.summary)"])

@@ -61,7 +61,7 @@ struct DoctorTests {
         return report
     }
 
-    @Test("Five nodes that keep every write are fine: exit code 0, a row for each, and no change on them")
+    @Test("The doctor exits with 0 for five durable nodes, prints a row for each, and writes nothing")
     func healthy() async throws {
         let cluster = try await startCluster(nodes: 5)
         let outcome = try await CLI.run(["doctor"], on: cluster.urls)
@@ -87,7 +87,7 @@ struct DoctorTests {
         #expect(Set(report.nodes.map(\.run_id)).count == 5)
     }
 
-    @Test("New nodes wait for their quarantine; without it they vote, with a warning if they keep nothing")
+    @Test("The doctor shows the quarantine of new nodes, or warns of missing persistence if it is off")
     func forgetful() async throws {
         let cluster = try await startCluster(nodes: 3, persistence: .none)
         let waiting = try await report(cluster.urls, ["--quarantine", "1h"])
@@ -99,7 +99,7 @@ struct DoctorTests {
     }
 
     /// Takes the timeout of 10 s.
-    @Test("A node that is down and two that hang lose their votes; the check takes one timeout, not two")
+    @Test("The doctor needs only one timeout to find that a dead node and two hung nodes cannot vote")
     func faults() async throws {
         let cluster = try await startCluster(nodes: 5)
         cluster.nodes[0].kill()
@@ -115,7 +115,7 @@ struct DoctorTests {
         #expect(two.exit_code == 69 && two.codes == ["refused", "hung", "hung", "noQuorum"])
     }
 
-    @Test("Two names of one server are reported")
+    @Test("The doctor reports two names of one server")
     func sameServer() async throws {
         let cluster = try await startCluster(nodes: 3)
         let port = cluster.nodes[0].port
@@ -125,7 +125,7 @@ struct DoctorTests {
         #expect(report.findings[0].nodes == ["127.0.0.1:\(port)", "localhost:\(port)"])
     }
 
-    @Test("A replica and a cluster without slots are rejected as nodes of a lock")
+    @Test("The doctor rejects a replica, and a cluster without slots")
     func roles() async throws {
         let cluster = try await startCluster(nodes: 3)
         cluster.nodes[1].command("REPLICAOF", "127.0.0.1", "\(cluster.nodes[0].port)")
@@ -141,7 +141,7 @@ struct DoctorTests {
         #expect(try await report(clustered.urls).codes == ["noPrimary", "noQuorum"])
     }
 
-    @Test("An eviction policy is a warning; full memory costs the vote")
+    @Test("The doctor warns of an eviction policy, and reports that a node with full memory cannot vote")
     func memory() async throws {
         let cluster = try await startCluster(nodes: 3)
         cluster.nodes[0].command("CONFIG", "SET", "maxmemory", "100mb")
@@ -171,7 +171,7 @@ struct DoctorTests {
         #expect(!lines.joined().contains("hidden"))
     }
 
-    @Test("redlock doctor finds bad numbers of the given resources, and the documented commands correct them")
+    @Test("redlock doctor finds bad fencing counters, and the documented commands correct them")
     func badCounters() async throws {
         let cluster = try await startCluster(nodes: 3)
         let (redlock, events) = try Redlock.observed(cluster.urls) { $0.fencing = true }
@@ -237,7 +237,7 @@ extension DoctorTests {
         return line.split(separator: " ").dropFirst().map { $0 == ">PASSWORD" ? ">secret" : String($0) }
     }()
 
-    @Test("The doctor tries the same permissions as the ACL rule of the page has")
+    @Test("The doctor checks the same permissions that the documented ACL rule grants")
     func samePermissions() {
         #expect(
             Set(Permission.all.map(\.rule))
@@ -245,7 +245,7 @@ extension DoctorTests {
 
     }
 
-    @Test("The user from the page has all permissions, and its probes fill no log")
+    @Test("The documented ACL user passes the doctor's checks, which add nothing to the ACL log")
     func allPermissions() async throws {
         let cluster = try await startCluster(nodes: 1)
         let node = cluster.nodes[0]
@@ -264,7 +264,7 @@ extension DoctorTests {
         #expect(others.codes == ["otherNames", "noQuorum"])
     }
 
-    @Test("The permissions are tried on a key with the bytes of --key-prefix")
+    @Test("The doctor checks permissions on a key that starts with the bytes of --key-prefix")
     func prefixBytes() async throws {
         let cluster = try await startCluster(nodes: 1)
         let node = cluster.nodes[0]
@@ -333,7 +333,7 @@ extension DoctorTests {
         #expect(report.findings[0].severity == "note")
     }
 
-    @Test("Each right that is taken away is reported as missing", arguments: Permission.all.map { $0.rule })
+    @Test("The doctor reports each revoked ACL permission as missing", arguments: Permission.all.map { $0.rule })
     func missing(_ rule: String) async throws {
         let cluster = try await startCluster(nodes: 1)
         let node = cluster.nodes[0]
@@ -367,7 +367,7 @@ extension DoctorTests {
 // MARK: - Other servers, and the command itself
 
 extension DoctorTests {
-    @Test("A server that is not Redis is reported")
+    @Test("The doctor reports a server that is not Redis")
     func strangers() async throws {
         for (behaviour, code) in [
             (HostileServer.Behaviour.closesAtOnce, "connectionLost"), (.sends("HTTP/1.1 400 Bad\r\n"), "notRedis"),
@@ -397,7 +397,7 @@ extension DoctorTests {
         #expect(outcome.lines.joined().contains(words), "\(outcome.lines)")
     }
 
-    @Test("--watch prints one line for each change, until a signal ends it")
+    @Test("doctor --watch prints one line for each change, until a signal ends it")
     func watch() async throws {
         let cluster = try await startCluster(nodes: 3)
         let program = try Conversation(
@@ -418,7 +418,7 @@ extension DoctorTests {
         #expect((lines + outcome.lines).count < 10, "only changes are printed")
     }
 
-    @Test("On a terminal --watch redraws its output in place")
+    @Test("On a terminal doctor --watch redraws its output in place")
     func screen() async throws {
         let cluster = try await startCluster(nodes: 1)
         let command = "\(Programs.redlock) doctor --watch --interval 100ms --node \(cluster.urls[0])"

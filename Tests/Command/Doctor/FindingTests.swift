@@ -140,7 +140,7 @@ struct FindingTests {
     }
 
     @Test(
-        "A client without a password gives no finding if it is refused, may not delete, or cannot ask",
+        "The unauthenticated probe gives no finding if its DEL is refused or gets no reply",
         arguments: [
             .error("NOAUTH Authentication required."), .error("NOPERM this user has no permissions to run 'del'"),
             .error("NOPERM No permissions to access a key"), .error("ERR unknown command 'DEL'"),
@@ -174,7 +174,7 @@ struct FindingTests {
         #expect(healthy { $0.clockOffset = -101_000 }.codes == [.clockOff])
     }
 
-    @Test("The reading with the shortest round trip counts, and half of that is its uncertainty")
+    @Test("The clock offset comes from the fastest round trip, and its uncertainty is half that round trip")
     func clock() {
         var answers = healthy { $0.roundTrips = [9_000, 400, 5_000] }
         answers.clockOffset = 1_500
@@ -185,7 +185,7 @@ struct FindingTests {
         #expect(trip == .init(median: .milliseconds(5), longest: .milliseconds(9)))
     }
 
-    @Test("The quarantine of a new server is a note, because requests sit it out")
+    @Test("The quarantine of a new server is only a note, because requests wait until it ends")
     func quarantine() throws {
         let young = healthy { $0.record = nil }
         let finding = try #require(young.findings().first)
@@ -195,7 +195,7 @@ struct FindingTests {
     }
 
     @Test(
-        "With the quarantine off, a server has to keep every write",
+        "With the quarantine off, a server that does not fsync every write is reported as not durable",
         arguments: [
             { $0.persistence["aof_enabled"] = "0" }, { $0.persistence["aof_last_write_status"] = "err" },
             { $0.settings["appendfsync"] = "everysec" }, { $0.settings["no-appendfsync-on-rewrite"] = "yes" },
@@ -208,7 +208,7 @@ struct FindingTests {
         #expect(healthy(change).findings(expected).map(\.code) == [.notDurable])
     }
 
-    @Test("A promoted server waits for its first client, and then for its record")
+    @Test("A promoted server's quarantine starts with its first client, and is timed by the node record")
     func promoted() {
         var promoted = healthy { $0.replication["master_replid2"] = "a0" }
         #expect(promoted.findings().first?.risk.contains("36 s after the first client") == true)

@@ -11,7 +11,7 @@ struct ManagedServiceTests {
         return Diagnosis([report], Expectations()).verdict
     }
 
-    @Test("hidden memory settings are never fine, unless the policy evicts nothing")
+    @Test("hidden memory settings prevent the verdict fine, unless the policy is noeviction")
     func eviction() {
         #expect(verdict { $0.memory = ["maxmemory_policy": "volatile-lru"] } == .warnings)
         #expect(verdict { $0.memory = [:] } == .unknown)
@@ -25,7 +25,7 @@ struct ManagedServiceTests {
     }
 
     @Test(
-        "it names the TTL that survives the default failover of Sentinel and Cluster",
+        "the doctor suggests a TTL that outlasts the default failover of Sentinel and Cluster",
         arguments: [(nil, 30, 48), (3, 15, 37)] as [(Int?, Int64, Int64)])
     func failover(shards: Int?, detection: Int64, ttl: Int64) {
         var topology = TopologyReport()

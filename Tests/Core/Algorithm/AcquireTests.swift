@@ -12,7 +12,7 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
 @Suite(.throttled(.computation))
 struct AcquireTests {
     @Test(
-        "The answer to another verb grants nothing",
+        "A reply of the wrong type for an acquire does not grant the lock",
         arguments: [Answer.released, .tooLow(1), .clock(.zero)])
     func otherAnswer(answer: Answer) {
         play(nodes: 1) { script in
@@ -29,12 +29,12 @@ struct AcquireTests {
             let start = script.now
             let lock = script.acquire(ttl: .seconds(10))
             script.reply(0..<quorum - 1, .granted)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(quorum - 1, .granted)
             let grant = Grant(
                 validUntil: start + .milliseconds(9_898), attempts: 1,
                 votes: .counts((.granted, quorum), (.pending, nodes - quorum)))
-            #expect(script.news() == [.granted(lock, grant)])
+            #expect(script.takeAnswers() == [.granted(lock, grant)])
         }
     }
 
@@ -44,12 +44,12 @@ struct AcquireTests {
         play(nodes: nodes) { script in
             let lock = script.acquire(attempts: 1)
             script.reply(0..<vetoes - 1, .refused())
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(vetoes - 1, .refused())
             let refusal = Refusal(
                 reason: .heldByAnother, attempts: 1,
                 votes: .counts((.heldByAnother, vetoes), (.pending, nodes - vetoes)))
-            #expect(script.news() == [.refused(lock, refusal)])
+            #expect(script.takeAnswers() == [.refused(lock, refusal)])
         }
     }
 
@@ -60,7 +60,7 @@ struct AcquireTests {
             let lock = script.acquire()
             for node in quorum..<nodes { script.reply(node, node.isMultiple(of: 2) ? .refused() : .error("OOM")) }
             script.reply(0..<quorum, .granted)
-            guard case .granted(lock, _) = script.news().last else {
+            guard case .granted(lock, _) = script.takeAnswers().last else {
                 Issue.record("not granted")
                 return
             }
@@ -94,7 +94,7 @@ struct AcquireTests {
             let lock = script.acquire(ttl: ttl)
             script.reply(0...1, .granted)
             let grant = Grant(validUntil: start + validity, attempts: 1, votes: [.granted, .granted, .pending])
-            #expect(script.news() == [.granted(lock, grant)])
+            #expect(script.takeAnswers() == [.granted(lock, grant)])
         }
     }
 
@@ -107,7 +107,7 @@ struct AcquireTests {
             let lock = script.acquire(ttl: .seconds(10))
             script.reply(0, .granted)
             let grant = Grant(validUntil: start + .milliseconds(9_998), attempts: 1, votes: [.granted])
-            #expect(script.news() == [.granted(lock, grant)])
+            #expect(script.takeAnswers() == [.granted(lock, grant)])
         }
     }
 
@@ -122,7 +122,7 @@ struct AcquireTests {
             script.reply(1, .granted)
             let grant = Grant(
                 validUntil: start + .milliseconds(9_898), attempts: 1, votes: [.granted, .granted, .pending])
-            #expect(script.news() == [.granted(lock, grant)])
+            #expect(script.takeAnswers() == [.granted(lock, grant)])
         }
     }
 
@@ -134,7 +134,7 @@ struct AcquireTests {
             script.pause(for: .microseconds(47_500) - Nanoseconds(1))
             script.reply(0, .granted)
             let grant = Grant(validUntil: start + .microseconds(47_500), attempts: 1, votes: [.granted])
-            #expect(script.news() == [.granted(lock, grant)])
+            #expect(script.takeAnswers() == [.granted(lock, grant)])
         }
     }
 
@@ -146,7 +146,7 @@ struct AcquireTests {
             script.pause(for: .microseconds(47_500))
             script.reply(0...1, .granted)
             let refusal = Refusal(reason: .expired, attempts: 1, votes: [.granted, .granted, .pending])
-            #expect(script.news() == [.refused(lock, refusal)])
+            #expect(script.takeAnswers() == [.refused(lock, refusal)])
             #expect(script.sent(2).last?.isRelease == true)
         }
     }
@@ -157,10 +157,10 @@ struct AcquireTests {
             let lock = script.acquire(ttl: .milliseconds(50))
             script.reply(0, .granted)
             script.advance(by: .microseconds(47_499))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.advance(by: .microseconds(1))
             let refusal = Refusal(reason: .expired, attempts: 1, votes: [.granted, .pending, .pending])
-            #expect(script.news() == [.refused(lock, refusal)])
+            #expect(script.takeAnswers() == [.refused(lock, refusal)])
         }
     }
 
@@ -170,7 +170,7 @@ struct AcquireTests {
             let lock = script.acquire(ttl: .seconds(10), maximumHold: .milliseconds(20))
             script.pause(for: .milliseconds(20))
             script.reply(0, .granted)
-            #expect(script.news() == [.refused(lock, Refusal(reason: .expired, attempts: 1, votes: [.granted]))])
+            #expect(script.takeAnswers() == [.refused(lock, Refusal(reason: .expired, attempts: 1, votes: [.granted]))])
         }
     }
 

@@ -16,9 +16,9 @@ struct ExtensionTests {
             let caller = script.extend(lock)
             script.advance(by: .milliseconds(5))
             script.reply(0..<quorum - 1, .granted)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(quorum - 1, .granted)
-            #expect(script.news() == [.extended(lock, until: start + .milliseconds(9_898), [caller])])
+            #expect(script.takeAnswers() == [.extended(lock, until: start + .milliseconds(9_898), [caller])])
         }
     }
 
@@ -39,14 +39,14 @@ struct ExtensionTests {
                 (.pending, nodes - quorum + 1 - vetoes[nodes]!))
             #expect(votes.count == nodes)
             #expect(
-                script.news() == [
+                script.takeAnswers() == [
                     .notExtended(lock, ExtensionRefusal(reason: .notExtended, votes: decided), [caller])
                 ])
             // The old end still holds. The loss is reported a tenth of the TTL before it, with all answers up to then.
             script.advance(to: end - .seconds(1) - Nanoseconds(1))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.advance(by: Nanoseconds(1))
-            #expect(script.news() == [.lost(lock, Loss(reason: .notExtended, validUntil: end, votes: votes))])
+            #expect(script.takeAnswers() == [.lost(lock, Loss(reason: .notExtended, validUntil: end, votes: votes))])
         }
     }
 
@@ -61,11 +61,11 @@ struct ExtensionTests {
             let away = Vote.failed(.unreachable("refused"))
             // Two nodes are unreachable, so the result is known before the third can answer.
             let refusal = ExtensionRefusal(reason: .notExtended, votes: [away, away, .pending])
-            #expect(script.news() == [.notExtended(lock, refusal, [caller])])
+            #expect(script.takeAnswers() == [.notExtended(lock, refusal, [caller])])
             script.reply(2, .granted)
             script.advance(to: end - .seconds(1))
             let loss = Loss(reason: .notExtended, validUntil: end, votes: [away, away, .granted])
-            #expect(script.news() == [.lost(lock, loss)])
+            #expect(script.takeAnswers() == [.lost(lock, loss)])
         }
     }
 
@@ -76,11 +76,11 @@ struct ExtensionTests {
             let end = script.now + .milliseconds(9_898)
             script.reply(0...1, .granted)
             script.reply(2, .refused())
-            _ = script.news()
+            _ = script.takeAnswers()
             script.advance(to: end - .seconds(1))
             let loss = Loss(
                 reason: .notExtended, validUntil: end, votes: [.granted, .granted, .heldByAnother])
-            #expect(script.news() == [.lost(lock, loss)])
+            #expect(script.takeAnswers() == [.lost(lock, loss)])
         }
     }
 
@@ -96,12 +96,12 @@ struct ExtensionTests {
             script.advance(by: .milliseconds(100))
             // This answers the first extension; the answer to the second never comes.
             script.reply(2, .granted)
-            _ = script.news()
+            _ = script.takeAnswers()
             script.advance(to: end - .seconds(1))
             let loss = Loss(
                 reason: .notExtended, validUntil: end,
                 votes: [.error("BUSY"), .error("BUSY"), .failed(.timedOut)])
-            #expect(script.news() == [.lost(lock, loss)])
+            #expect(script.takeAnswers() == [.lost(lock, loss)])
         }
     }
 
@@ -131,9 +131,9 @@ struct ExtensionTests {
             script.pause(until: end)
             script.reply(0, .granted)
             let refusal = ExtensionRefusal(reason: .expired, votes: [.granted])
-            #expect(script.news() == [.notExtended(lock, refusal, [caller])])
+            #expect(script.takeAnswers() == [.notExtended(lock, refusal, [caller])])
             script.timer()
-            #expect(script.news() == [.lost(lock, Loss(reason: .expired, validUntil: end, votes: [.granted]))])
+            #expect(script.takeAnswers() == [.lost(lock, Loss(reason: .expired, validUntil: end, votes: [.granted]))])
         }
     }
 
@@ -147,7 +147,7 @@ struct ExtensionTests {
             let caller = script.extend(lock)
             script.pause(until: end - Nanoseconds(1))
             script.reply(0, .granted)
-            #expect(script.news() == [.extended(lock, until: start + .milliseconds(9_898), [caller])])
+            #expect(script.takeAnswers() == [.extended(lock, until: start + .milliseconds(9_898), [caller])])
         }
     }
 
@@ -161,7 +161,7 @@ struct ExtensionTests {
             var refusal = ExtensionRefusal(reason: .expired, votes: [.pending])
             // The call was due at the loss, one margin before the end.
             refusal.pause = .seconds(1)
-            #expect(script.news() == [.notExtended(lock, refusal, [caller])])
+            #expect(script.takeAnswers() == [.notExtended(lock, refusal, [caller])])
             #expect(script.unanswered(0) == [])
         }
     }
@@ -173,7 +173,7 @@ struct ExtensionTests {
             let end = script.now + .milliseconds(9_898)
             let caller = script.extend(lock, ttl: .seconds(1))
             script.reply(0, .granted)
-            #expect(script.news() == [.extended(lock, until: end, [caller])])
+            #expect(script.takeAnswers() == [.extended(lock, until: end, [caller])])
         }
     }
 
@@ -183,7 +183,7 @@ struct ExtensionTests {
             let lock = script.hold(ttl: .seconds(10))
             let caller = script.extend(lock, ttl: .seconds(100))
             script.reply(0, .granted)
-            #expect(script.news() == [.extended(lock, until: script.now + .milliseconds(98_998), [caller])])
+            #expect(script.takeAnswers() == [.extended(lock, until: script.now + .milliseconds(98_998), [caller])])
         }
     }
 
@@ -198,9 +198,9 @@ struct ExtensionTests {
             // Node 4 does not know the script, so it gets more time than the others and keeps the round open.
             script.reply(4, .error("NOSCRIPT No matching script"))
             script.advance(by: .milliseconds(60))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(2, .granted)
-            #expect(script.news() == [.extended(lock, until: start + .milliseconds(9_898), [caller])])
+            #expect(script.takeAnswers() == [.extended(lock, until: start + .milliseconds(9_898), [caller])])
         }
     }
 
@@ -211,7 +211,7 @@ struct ExtensionTests {
             let first = script.extend(lock)
             script.reply(0...1, .error("BUSY"))
             #expect(
-                script.news() == [
+                script.takeAnswers() == [
                     .notExtended(
                         lock,
                         ExtensionRefusal(reason: .notExtended, votes: [.error("BUSY"), .error("BUSY"), .pending]),
@@ -220,13 +220,13 @@ struct ExtensionTests {
             let second = script.extend(lock)
             script.reply(0, .granted)
             script.reply(2, .granted)
-            #expect(script.news() == [], "that was node 2's answer in the first round")
+            #expect(script.takeAnswers() == [], "that was node 2's answer in the first round")
             script.reply(2, .granted)
-            #expect(script.news() == [.extended(lock, until: script.now + .milliseconds(9_898), [second])])
+            #expect(script.takeAnswers() == [.extended(lock, until: script.now + .milliseconds(9_898), [second])])
         }
     }
 
-    @Test("A request does not extend itself unless it asks for that")
+    @Test("Automatic renewal is off by default in an AcquireRequest")
     func notByDefault() {
         #expect(!AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture).autoRenew)
     }
@@ -248,13 +248,15 @@ extension ExtensionTests {
             let start = script.now
             script.advance(by: .milliseconds(10))
             script.reply(0...1, .granted)
-            #expect(script.news() == [.extended(lock, until: start + .milliseconds(9_898), [first])])
+            #expect(script.takeAnswers() == [.extended(lock, until: start + .milliseconds(9_898), [first])])
             #expect(script.broadcasts == before + 2)
             #expect(script.sent(0).last?.operation == .verb(.extend(milliseconds: 30_000)), "the longest of them")
             let again = script.now
             script.reply(0...1, .granted)
             #expect(
-                script.news() == [.extended(lock, until: again + .milliseconds(29_698), [second, third, fourth])])
+                script.takeAnswers() == [
+                    .extended(lock, until: again + .milliseconds(29_698), [second, third, fourth])
+                ])
         }
     }
 
@@ -266,11 +268,11 @@ extension ExtensionTests {
             let second = script.extend(lock)
             script.reply(0, .error("OOM"))
             #expect(
-                script.news() == [
+                script.takeAnswers() == [
                     .notExtended(lock, ExtensionRefusal(reason: .notExtended, votes: [.error("OOM")]), [first])
                 ])
             script.reply(0, .granted)
-            #expect(script.news() == [.extended(lock, until: script.now + .milliseconds(9_898), [second])])
+            #expect(script.takeAnswers() == [.extended(lock, until: script.now + .milliseconds(9_898), [second])])
         }
     }
 
@@ -296,10 +298,10 @@ extension ExtensionTests {
             let second = script.extend(lock)
             script.release(lock)
             let refusal = ExtensionRefusal(reason: .released, votes: [.granted])
-            #expect(script.news() == [.notExtended(lock, refusal, [first, second])])
+            #expect(script.takeAnswers() == [.notExtended(lock, refusal, [first, second])])
             // The nodes extend and then delete; nothing counts the extension.
             script.serve(0)
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
         }
     }
 
@@ -313,7 +315,7 @@ extension ExtensionTests {
             let second = script.extend(lock)
             script.advance(by: .milliseconds(50))
             #expect(
-                script.news() == [
+                script.takeAnswers() == [
                     .lost(
                         lock, Loss(reason: .notExtended, validUntil: end, votes: [.granted, .granted, .granted])),
                     .notExtended(
@@ -327,10 +329,12 @@ extension ExtensionTests {
         play(nodes: 1) { script in
             let lock = script.hold()
             script.advance(by: .milliseconds(8_898))
-            _ = script.news()
+            _ = script.takeAnswers()
             let caller = script.extend(lock)
             #expect(
-                script.news() == [.notExtended(lock, ExtensionRefusal(reason: .lost, votes: [.granted]), [caller])])
+                script.takeAnswers() == [
+                    .notExtended(lock, ExtensionRefusal(reason: .lost, votes: [.granted]), [caller])
+                ])
         }
     }
 
@@ -340,11 +344,11 @@ extension ExtensionTests {
             let lock = script.hold()
             script.pause(for: .seconds(11))
             script.timer()
-            _ = script.news()
+            _ = script.takeAnswers()
             let caller = script.extend(lock)
             var refusal = ExtensionRefusal(reason: .expired, votes: [.pending])
             refusal.pause = .seconds(11) - .milliseconds(8_898)
-            #expect(script.news() == [.notExtended(lock, refusal, [caller])])
+            #expect(script.takeAnswers() == [.notExtended(lock, refusal, [caller])])
         }
     }
 
@@ -355,14 +359,14 @@ extension ExtensionTests {
             script.release(lock)
             let early = script.extend(lock)
             #expect(
-                script.news() == [
+                script.takeAnswers() == [
                     .notExtended(lock, ExtensionRefusal(reason: .released, votes: [.granted]), [early])
                 ])
             script.serve(0)
-            _ = script.news()
+            _ = script.takeAnswers()
             let late = script.extend(lock)
             #expect(
-                script.news() == [.notExtended(lock, ExtensionRefusal(reason: .released, votes: []), [late])])
+                script.takeAnswers() == [.notExtended(lock, ExtensionRefusal(reason: .released, votes: []), [late])])
         }
     }
 }
@@ -380,7 +384,7 @@ extension ExtensionTests {
                 script.advance(by: Nanoseconds(1))
                 #expect(script.unanswered(0).map(\.operation) == [.verb(.extend(milliseconds: 9_000))])
                 for node in 0..<3 { script.reply(node, .granted) }
-                #expect(script.news() == [.extended(lock, until: script.now + .milliseconds(8_908), [])])
+                #expect(script.takeAnswers() == [.extended(lock, until: script.now + .milliseconds(8_908), [])])
             }
         }
     }
@@ -463,7 +467,7 @@ extension ExtensionTests {
             let lock = script.acquire(ttl: .seconds(10), maximumHold: .seconds(4))
             script.reply(0, .granted)
             let grant = Grant(validUntil: start + .seconds(4), attempts: 1, votes: [.granted])
-            #expect(script.news() == [.granted(lock, grant)])
+            #expect(script.takeAnswers() == [.granted(lock, grant)])
         }
     }
 
@@ -474,19 +478,19 @@ extension ExtensionTests {
             let lock = script.hold(ttl: .seconds(9), autoRenew: true, maximumHold: .seconds(14))
             script.advance(by: .seconds(3))
             script.reply(0, .granted)
-            #expect(script.news() == [.extended(lock, until: start + .milliseconds(11_908), [])])
+            #expect(script.takeAnswers() == [.extended(lock, until: start + .milliseconds(11_908), [])])
             script.advance(by: .seconds(3))
             script.reply(0, .granted)
-            #expect(script.news() == [.extended(lock, until: start + .seconds(14), [])])
+            #expect(script.takeAnswers() == [.extended(lock, until: start + .seconds(14), [])])
             // No extension goes beyond that end, whether automatic or requested by the caller.
             script.advance(by: .seconds(6))
             #expect(script.unanswered(0) == [])
             let caller = script.extend(lock)
             script.reply(0, .granted)
-            #expect(script.news() == [.extended(lock, until: start + .seconds(14), [caller])])
+            #expect(script.takeAnswers() == [.extended(lock, until: start + .seconds(14), [caller])])
             script.advance(by: .milliseconds(1_100))
             let loss = Loss(reason: .maximumHold, validUntil: start + .seconds(14), votes: [.granted])
-            #expect(script.news() == [.lost(lock, loss)])
+            #expect(script.takeAnswers() == [.lost(lock, loss)])
         }
     }
 

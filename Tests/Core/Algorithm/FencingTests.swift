@@ -24,7 +24,7 @@ struct FencingTests {
         for round in 1...times { script.reply(0..<4, .tooLow(round * 10_000)) }
     }
 
-    @Test("A node that lacks the script of a second raise is sent it again")
+    @Test("After NOSCRIPT, a second token raise is resent with the script's source")
     func secondRaiseResent() {
         play(nodes: 5) { script in
             raise(times: 2, script)
@@ -35,7 +35,7 @@ struct FencingTests {
         }
     }
 
-    @Test("Nodes confirm each other's numbers in a second raise too")
+    @Test("Nodes confirm each other's fencing counters during a second token raise too")
     func confirmedInSecondRaise() {
         play(nodes: 5) { script in
             raise(times: 2, script)
@@ -44,7 +44,7 @@ struct FencingTests {
         }
     }
 
-    @Test("A node that has failed a raise is not offered the next one")
+    @Test("A node that failed a token raise is not sent the next raise")
     func failedRaise() {
         play(nodes: 5) { script in
             raise(times: 1, script)
@@ -54,20 +54,20 @@ struct FencingTests {
         }
     }
 
-    @Test("The last raise is not lost while a quorum can still accept it")
+    @Test("The last allowed token raise does not fail while a quorum can still accept it")
     func lastRaise() {
         play(nodes: 5) { script in
             raise(times: Int64(Limits.fencingRaises), script)
             script.reply(0..<2, .granted)
             script.reply(2, .tooLow(90_000))
             script.reply(3, .granted)
-            #expect(token(script.news()) == Int64(Limits.fencingRaises) * 10_000 + 1)
+            #expect(token(script.takeAnswers()) == Int64(Limits.fencingRaises) * 10_000 + 1)
         }
     }
 
     // MARK: One round trip
 
-    @Test("A late node that has the raised number already is not offered it")
+    @Test("A late node whose counter already equals the raised token is not sent the raise")
     func lateAndEqual() {
         play(nodes: 5) { script in
             for node in 0..<3 { script.setCounter(7_000, on: node) }
@@ -79,13 +79,13 @@ struct FencingTests {
         }
     }
 
-    @Test("The acquire itself proposes the time of the wall clock as the number")
+    @Test("An acquire proposes the wall-clock time as its fencing token, without an extra command")
     func proposal() {
         play(nodes: 3) { script in
             script.acquire(wallClock: 5_000)
             #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000, .fenced(proposedToken: 5_000)))])
             script.reply(0...1, .granted)
-            #expect(token(script.news()) == 5_000)
+            #expect(token(script.takeAnswers()) == 5_000)
             script.reply(2, .granted)
             for node in 0..<3 { #expect(script.sent(node).count == 1) }
         }
@@ -94,7 +94,7 @@ struct FencingTests {
     /// Three nodes grant, and have a higher number. When the client offers a number above it, node 2 no longer has the
     /// key, or reports a number that no clock explains.
     @Test(
-        "A node that has lost the key when a number is offered does not guard the lease",
+        "A node that reports a lost key or a bad counter during a token raise is repaired",
         arguments: [Answer.missing, .refused(milliseconds: 5_000), .tooLow(Limits.highestFencingToken - 1)])
     func missingKeyAtRaise(gone: Answer) {
         play(nodes: 3) { script in
@@ -103,7 +103,7 @@ struct FencingTests {
             #expect(script.operations(2).last == .verb(.raise(to: 7_001)))
             script.reply(2, gone)
             script.reply(0...1, .granted)
-            #expect(token(script.news()) == 7_001)
+            #expect(token(script.takeAnswers()) == 7_001)
             script.advance(by: .seconds(1))
             let isRepaired = script.operations(2).contains { if case .verb(.repair) = $0 { true } else { false } }
             #expect(isRepaired, "what guards a lease is not repaired")
@@ -113,7 +113,7 @@ struct FencingTests {
 
     /// Node 2 accepts the offered number. Before the others do, the holder of another resource finds that node 2's clock
     /// was set forward.
-    @Test("A node that is quarantined while a number is offered does not guard the lease")
+    @Test("A node that is quarantined during a token raise does not count as having the key")
     func quarantinedOwner() {
         play(
             nodes: 3,
@@ -130,7 +130,7 @@ struct FencingTests {
             let lock = script.acquire(wallClock: 5_000)
             for node in 0..<3 { script.reply(node, script.execute(script.unanswered(node)[0], on: node)) }
             #expect(script.operations(2).last == .verb(.raise(to: 7_001)))
-            _ = script.news()
+            _ = script.takeAnswers()
             script.setClock(2, by: .seconds(30))
             script.advance(by: .milliseconds(1_100))
             script.serve(2)
@@ -149,13 +149,13 @@ struct FencingTests {
             let lock = script.acquire()
             #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000))])
             script.reply(0...1, .granted)
-            let told = script.news()
+            let told = script.takeAnswers()
             #expect(told.count == 1 && token(told) == nil)
             script.release(lock)
         }
     }
 
-    @Test("A retry proposes the time of the retry")
+    @Test("A retry proposes its own time as the fencing token")
     func retry() throws {
         try play(nodes: 1) { script in
             script.acquire(wait: .seconds(1), wallClock: 5_000)
@@ -172,7 +172,7 @@ struct FencingTests {
     }
 
     @Test(
-        "The proposed number stays in its range, however wrong the wall clock is",
+        "The proposed fencing token stays in range, however wrong the wall clock is",
         arguments: [
             (.min, 1), (-1, 1), (0, 1), (Limits.fencingProposal, Limits.fencingProposal),
             (Limits.fencingProposal + 1, Limits.fencingProposal), (.max, Limits.fencingProposal),
@@ -184,7 +184,7 @@ struct FencingTests {
         }
     }
 
-    @Test("A number that the client has seen is never proposed again")
+    @Test("A client never proposes the same fencing token twice for a resource")
     func seenNumbers() {
         play(nodes: 1) { script in
             for expected in 7_000...7_003 as ClosedRange<Int64> {
@@ -193,10 +193,10 @@ struct FencingTests {
                     script.operations(0).last == .verb(.acquire(milliseconds: 10_000, .fenced(proposedToken: expected)))
                 )
                 script.serve(0)
-                #expect(token(script.news()) == expected)
+                #expect(token(script.takeAnswers()) == expected)
                 script.release(lock)
                 script.serve(0)
-                _ = script.news()
+                _ = script.takeAnswers()
             }
             script.acquire("other", wallClock: 7_000)
             #expect(script.operations(0).last == .verb(.acquire(milliseconds: 10_000, .fenced(proposedToken: 7_000))))
@@ -205,48 +205,48 @@ struct FencingTests {
 
     // MARK: Raises
 
-    @Test("A number that was too low is raised on the nodes that granted")
+    @Test("A fencing token that was too low is raised on the nodes that granted")
     func raise() {
         play(nodes: 5) { script in
             script.acquire(wallClock: 5_000)
             script.reply(0, .granted)
             script.reply(1, .tooLow(9_000))
             script.reply(2, .refused(milliseconds: 100))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(3, .tooLow(8_000))
             for node in [0, 1, 3] { #expect(script.operations(node).last == .verb(.raise(to: 9_001))) }
             for node in [2, 4] { #expect(script.sent(node).count == 1) }
             #expect(Set((0..<5).map { script.sent($0)[0].ownerID }) == Set(script.sent(1).map(\.ownerID)))
             script.reply(0, .granted)
             script.reply(1, .granted)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(3, .granted)
-            #expect(token(script.news()) == 9_001)
+            #expect(token(script.takeAnswers()) == 9_001)
             // The answer comes too late for a number, but the node is still a spare node.
             script.reply(4, .granted)
             #expect(script.sent(4).count == 1)
         }
     }
 
-    @Test("The next attempt starts above a raised number")
+    @Test("The next attempt proposes a token above the raised token")
     func knownRaise() {
         play(nodes: 1) { script in
             script.setCounter(9_000, on: 0)
             let lock = script.acquire(wallClock: 5_000)
             script.serve(0)
-            #expect(token(script.news()) == 9_001)
+            #expect(token(script.takeAnswers()) == 9_001)
             script.release(lock)
             script.serve(0)
-            _ = script.news()
+            _ = script.takeAnswers()
             script.acquire(wallClock: 5_000)
             script.serve(0)
-            #expect(token(script.news()) == 9_002)
+            #expect(token(script.takeAnswers()) == 9_002)
             #expect(script.operations(0).filter { if case .verb(.raise) = $0 { true } else { false } }.count == 1)
         }
     }
 
     /// Nodes 0, 1, 3 and 4 accepted the first number, node 2 only the second: no number has a quorum yet.
-    @Test("Acceptances of different numbers do not add up to a quorum")
+    @Test("Nodes that accepted different fencing tokens do not add up to a quorum")
     func mixedAcceptances() {
         play(nodes: 5) { script in
             script.acquire(wallClock: 5_000)
@@ -254,29 +254,29 @@ struct FencingTests {
             script.reply(2, .tooLow(9_000))
             script.reply(2, .granted)
             script.reply(3...4, .granted)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             // The nodes that granted late are also offered the higher number.
             for node in 0..<5 { #expect(script.operations(node).last == .verb(.raise(to: 9_001))) }
             script.reply(3, .granted)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(4, .granted)
-            #expect(token(script.news()) == 9_001)
+            #expect(token(script.takeAnswers()) == 9_001)
             script.reply(0...1, .granted)
         }
     }
 
-    @Test("A stored number that equals the proposal is not an acceptance")
+    @Test("A node whose counter already equals the proposed token has not accepted that token")
     func equalNumber() {
         play(nodes: 3) { script in
             script.acquire(wallClock: 5_000)
             script.reply(0, .granted)
             script.reply(1, .tooLow(5_000))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             #expect(script.operations(1).last == .verb(.raise(to: 5_001)))
         }
     }
 
-    @Test("A late grant with a higher number causes a second raise")
+    @Test("A late grant with a higher fencing counter causes a second token raise")
     func secondRaise() {
         play(nodes: 3) { script in
             script.acquire(wallClock: 5_000)
@@ -287,9 +287,9 @@ struct FencingTests {
             // A quorum has the key, but one of its nodes has not accepted the number.
             for node in 0..<3 { #expect(script.operations(node).last == .verb(.raise(to: 9_501))) }
             script.reply(1, .granted)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(0...1, .granted)
-            #expect(token(script.news()) == 9_501)
+            #expect(token(script.takeAnswers()) == 9_501)
         }
     }
 
@@ -308,30 +308,30 @@ struct FencingTests {
                 script.reply(0...2, .tooLow(highest))
             }
             #expect(rounds == Limits.fencingRaises)
-            let votes = refusal(script.news())?.votes
+            let votes = refusal(script.takeAnswers())?.votes
             #expect(votes?.prefix(2) == [.fencingTokenTooLow(highest), .fencingTokenTooLow(highest)])
             for node in 0..<3 { #expect(script.sent(node).last?.isRelease == true) }
         }
     }
 
-    @Test("The highest number cannot be raised")
+    @Test("A fencing counter at the maximum value fails the node's vote")
     func highestNumber() {
         play(nodes: 1) { script in
             script.acquire(wallClock: 5_000)
             script.reply(0, .tooLow(Limits.highestFencingToken))
-            #expect(refusal(script.news())?.votes == [.failed(.implausibleCounter(Limits.highestFencingToken))])
+            #expect(refusal(script.takeAnswers())?.votes == [.failed(.implausibleCounter(Limits.highestFencingToken))])
             script.acquire("other", wallClock: 5_000)
             script.reply(0, .granted)
             script.reply(0, .tooLow(Limits.highestFencingToken - 1))
             script.reply(0, .granted)
-            #expect(token(script.news()) == Limits.highestFencingToken)
+            #expect(token(script.takeAnswers()) == Limits.highestFencingToken)
         }
     }
 
     // MARK: Impossible numbers
 
     @Test(
-        "A number that no clock can have proposed is a failed vote if only a minority reports it",
+        "A counter too large to be a timestamp fails the vote if only a minority reports it",
         arguments: [
             (Int64(1 << 53) - 2), Limits.highestFencingToken, Limits.highestFencingToken - 1,
             Limits.fencingProposal + 1,
@@ -341,20 +341,20 @@ struct FencingTests {
             let lock = script.acquire(wallClock: 5_000)
             script.reply(0...1, .tooLow(number))
             script.reply(2...3, .granted)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(4, .granted)
-            #expect(token(script.news()) == 5_000)
+            #expect(token(script.takeAnswers()) == 5_000)
             for node in 0..<5 { #expect(script.sent(node).count == 1) }
             script.release(lock)
             for node in 0..<5 { script.serve(node) }
-            _ = script.news()
+            _ = script.takeAnswers()
             script.acquire(wallClock: 5_000)
             #expect(script.operations(2).last == .verb(.acquire(milliseconds: 10_000, .fenced(proposedToken: 5_001))))
         }
     }
 
     @Test(
-        "If a majority reports implausible numbers, the lock is unavailable, and the votes name the nodes"
+        "If a majority reports implausible counters, the lock is unavailable, and the votes name the nodes"
     )
     func implausibleMajority() {
         play(nodes: 3) { script in
@@ -365,28 +365,28 @@ struct FencingTests {
                 .failed(.implausibleCounter(Limits.highestFencingToken)),
                 .failed(.implausibleCounter(Limits.fencingProposal + 1)), .pending,
             ]
-            #expect(refusal(script.news()) == Refusal(reason: .unavailable, attempts: 1, votes: expected))
+            #expect(refusal(script.takeAnswers()) == Refusal(reason: .unavailable, attempts: 1, votes: expected))
         }
     }
 
     /// A single clock far in the future must not make the resource unusable: the numbers continue in steps of one.
-    @Test("A number beyond any clock is raised if more nodes confirm it than may fail")
+    @Test("A counter too large to be a timestamp is accepted if more nodes confirm it than may fail")
     func confirmedNumber() {
         play(nodes: 5) { script in
             let number = Limits.fencingProposal + 7
             script.acquire(wallClock: 5_000)
             script.reply(0, .tooLow(number))
             script.reply(1, .tooLow(number - Limits.fencingCountersMissed))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(2, .tooLow(number))
             // Nodes 1 and 2 confirm the number of node 0; no node confirms a number above that of node 1.
             for node in 0...2 { #expect(script.operations(node).last == .verb(.raise(to: number + 1))) }
             script.reply(0...2, .granted)
-            #expect(token(script.news()) == number + 1)
+            #expect(token(script.takeAnswers()) == number + 1)
         }
     }
 
-    @Test("A number that a lower one confirms later is raised too")
+    @Test("A very large counter is accepted when a later reply with a slightly lower counter confirms it")
     func confirmedLater() {
         play(nodes: 3) { script in
             let number = Limits.fencingProposal + 7
@@ -397,7 +397,7 @@ struct FencingTests {
         }
     }
 
-    @Test("A number beyond any clock needs no witness if it is at most the missed numbers above the proposal")
+    @Test("A very large counter needs no confirmation within `fencingCountersMissed` of the proposed token")
     func nearProposal() {
         let proposed = Limits.fencingProposal + 7
         let highest = proposed + Limits.fencingCountersMissed
@@ -406,7 +406,7 @@ struct FencingTests {
     }
 
     @Test(
-        "A late reply to an earlier attempt raises the next proposal only if a clock can explain its number",
+        "A late reply to an earlier attempt raises the next token only if its counter could be a timestamp",
         arguments: [0, 1] as [Int64])
     func lateNumber(excess: Int64) {
         play(nodes: 3, { $0.nodeTimeout = .seconds(1) }) { script in
@@ -426,34 +426,34 @@ struct FencingTests {
         }
     }
 
-    @Test("A number above a confirmed one is still implausible if only one node reports it")
+    @Test("A counter far above a confirmed counter is still implausible if only one node reports it")
     func unconfirmedNumber() {
         play(nodes: 5) { script in
             let number = Limits.fencingProposal + 7
             script.acquire(wallClock: 5_000)
             script.reply(4, .tooLow(Limits.highestFencingToken - 1))
             script.reply(0...1, .tooLow(number))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(2, .tooLow(number))
             for node in 0...2 { #expect(script.operations(node).last == .verb(.raise(to: number + 1))) }
             #expect(script.operations(4).count == 1)
             script.reply(0...2, .granted)
-            #expect(token(script.news()) == number + 1)
+            #expect(token(script.takeAnswers()) == number + 1)
         }
     }
 
-    @Test("A client that knows a number beyond any clock accepts the numbers that follow it")
+    @Test("A client that has accepted a very large counter also accepts the values just above it")
     func nextNumber() {
         play(nodes: 3) { script in
             let number = Limits.fencingProposal + 7
             let lock = script.acquire(wallClock: 5_000)
             script.reply(0...1, .tooLow(number))
             script.reply(0...1, .granted)
-            #expect(token(script.news()) == number + 1)
+            #expect(token(script.takeAnswers()) == number + 1)
             script.reply(2, .granted)
             script.release(lock)
             for node in [0, 1, 2, 0, 1, 2] { script.serve(node) }
-            _ = script.news()
+            _ = script.takeAnswers()
             script.acquire(wallClock: 5_000)
             #expect(
                 script.operations(0).last == .verb(.acquire(milliseconds: 10_000, .fenced(proposedToken: number + 2))))
@@ -467,7 +467,7 @@ struct FencingTests {
     // MARK: Failures of a raise
 
     @Test(
-        "If no quorum accepts a raised number, the lock is refused and released on every node",
+        "If no quorum accepts a raised token, the lock is refused and released on every node",
         arguments: [
             (Answer.missing, Vote.missing, Refusal.Reason.unavailable),
             (.refused(milliseconds: 90), .heldByAnother, .unavailable),
@@ -481,7 +481,7 @@ struct FencingTests {
             script.reply(0...1, .tooLow(9_000))
             script.reply(0...1, reply)
             script.reply(2, .failed(.other, "late"))
-            let refusal = refusal(script.news())
+            let refusal = refusal(script.takeAnswers())
             #expect(refusal?.reason == reason && refusal?.votes.prefix(2) == [vote, vote])
             for node in 0..<3 { #expect(script.sent(node).last?.isRelease == true) }
         }
@@ -494,9 +494,9 @@ struct FencingTests {
             script.advance(by: .milliseconds(60))
             script.reply(0, .tooLow(9_000))
             script.advance(by: .milliseconds(99))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.advance(by: .milliseconds(1))
-            #expect(refusal(script.news()) == Refusal(reason: .unavailable, attempts: 1, votes: [.timedOut]))
+            #expect(refusal(script.takeAnswers()) == Refusal(reason: .unavailable, attempts: 1, votes: [.timedOut]))
             #expect(script.sent(0).last?.isRelease == true)
         }
     }
@@ -508,7 +508,7 @@ struct FencingTests {
             script.reply(0, .tooLow(9_000))
             script.pause(for: .microseconds(47_500))
             script.reply(0, .granted)
-            #expect(refusal(script.news())?.reason == .expired)
+            #expect(refusal(script.takeAnswers())?.reason == .expired)
             #expect(script.sent(0).last?.isRelease == true)
         }
     }
@@ -519,11 +519,11 @@ struct FencingTests {
             let lock = script.acquire(wallClock: 5_000)
             script.reply(0...1, .tooLow(9_000))
             script.cancel(lock)
-            #expect(refusal(script.news())?.reason == .cancelled)
+            #expect(refusal(script.takeAnswers())?.reason == .cancelled)
             for node in 0..<3 { #expect(script.sent(node).last?.isRelease == true) }
             // The answer to the raise no longer matters.
             script.reply(0...1, .granted)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
         }
     }
 
@@ -538,7 +538,7 @@ struct FencingTests {
             // The next attempt starts and fails before the node answers anything.
             script.advance(by: .milliseconds(250))
             script.reply(0, .granted)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(0, .granted)
             for _ in 0..<50 where script.unanswered(0).isEmpty { script.advance(by: .milliseconds(10)) }
             guard case .verb(.acquire(_, .fenced(let number)))? = script.unanswered(0).first?.operation else {
@@ -546,7 +546,7 @@ struct FencingTests {
             }
             #expect(number > 9_001)
             script.serve(0)
-            #expect(token(script.news()) == number)
+            #expect(token(script.takeAnswers()) == number)
         }
     }
 
@@ -559,7 +559,7 @@ struct FencingTests {
             #expect(gone != nil)
             script.disconnect(0)
             script.reply(1, .granted)
-            let refusal = refusal(script.news())
+            let refusal = refusal(script.takeAnswers())
             #expect(refusal?.reason == .unavailable)
             #expect(refusal?.votes.first == .failed(.unreachable("reset")))
         }
@@ -577,7 +577,7 @@ struct FencingTests {
             script.reply(0, .error("NOSCRIPT No matching script"))
             #expect(script.unanswered(0).map(\.scriptMode) == [.source])
             script.reply(0, .granted)
-            #expect(token(script.news()) == 9_001)
+            #expect(token(script.takeAnswers()) == 9_001)
         }
     }
 
@@ -607,7 +607,7 @@ struct FencingTests {
 
     // MARK: Numbers that a client remembers
 
-    @Test("The number of remembered numbers is limited, and the latest are kept")
+    @Test("The client's cache of fencing counters is bounded, and keeps the newest entries")
     func rememberedNumbers() {
         var numbers = FencingCounters()
         func key(_ number: Int) -> [UInt8] { [UInt8](String(number).utf8) }
@@ -623,7 +623,7 @@ struct FencingTests {
         #expect(numbers.highest(of: key(0)) == 0)
     }
 
-    @Test("A lower number does not replace a higher one")
+    @Test("A lower fencing counter does not replace a higher one")
     func lowerNumber() {
         var numbers = FencingCounters()
         numbers.remember(9, of: [1])
@@ -641,7 +641,7 @@ struct FencingTests {
     }
 
     @Test(
-        "The number's key is in the same cluster slot as the lock's key",
+        "The fencing counter's key is in the same cluster slot as the lock's key",
         arguments: [
             ("invoice:42", "{invoice:42}:fencing"), ("a{b}c", "a{b}c:fencing"), ("{b}", "{b}:fencing"),
             ("a{b", "{a{b}:fencing"),
@@ -652,12 +652,14 @@ struct FencingTests {
         #expect(Self.hashed(Command.counterKey(of: key)) == Self.hashed(key))
     }
 
-    @Test("A key with a brace but without a hash tag has a plain number key", arguments: ["a}", "a{}b", "}{"])
+    @Test(
+        "A key with a closing brace but no hash tag gets a counter key without added braces",
+        arguments: ["a}", "a{}b", "}{"])
     func counterKeyWithBraces(key: String) {
         #expect(Command.counterKey(of: [UInt8](key.utf8)) == [UInt8]("\(key):fencing".utf8))
     }
 
-    @Test("A double represents every number exactly")
+    @Test("A double represents every fencing token exactly")
     func largestNumber() {
         #expect(Command.lowWaterMarkKey == "redlock:fencing-low-water-mark")
         // A double keeps every digit of such a number.
@@ -677,7 +679,7 @@ struct FencingTests {
         }
     }
 
-    @Test("A key that is remembered again displaces no other")
+    @Test("Updating a cached fencing counter evicts no other entry")
     func rememberedAgain() {
         var numbers = FencingCounters()
         func key(_ number: Int) -> [UInt8] { [UInt8](String(number).utf8) }
@@ -686,7 +688,8 @@ struct FencingTests {
         #expect(numbers.count == Limits.fencingCountersRemembered && numbers.highest(of: key(0)) == 1)
     }
 
-    @Test("A node confirms a number that is at most the missed numbers above its own", arguments: [0, 1] as [Int64])
+    @Test(
+        "A node confirms a counter that is at most `fencingCountersMissed` above its own", arguments: [0, 1] as [Int64])
     func witness(beyond: Int64) {
         let number = Limits.fencingProposal + 2 * Limits.fencingCountersMissed
         let other = number - Limits.fencingCountersMissed - beyond
@@ -699,7 +702,7 @@ struct FencingTests {
         #expect(reading.microseconds(at: reading.at + .seconds(1)) == 1_000_005)
     }
 
-    @Test("A late report of a number beyond clocks does not take back the acceptance of its raise")
+    @Test("A late reply with a very large counter does not discard the votes for the raised token")
     func lateConfirmation() {
         play(nodes: 5) { script in
             let number = Limits.fencingProposal + 7
@@ -708,11 +711,11 @@ struct FencingTests {
             script.reply(0, .granted)
             script.reply(3, .tooLow(number))
             script.reply(1..<3, .granted)
-            #expect(token(script.news()) == number + 1)
+            #expect(token(script.takeAnswers()) == number + 1)
         }
     }
 
-    @Test("The last number of a clock is plausible, and the last number of all is not")
+    @Test("The largest timestamp is a plausible fencing counter, but the maximum token is not")
     func lastNumbers() {
         #expect(Rules.isPlausible(number: Limits.fencingProposal, proposed: 0, isConfirmed: false))
         #expect(

@@ -13,9 +13,9 @@ struct ReleaseTests {
             let lock = script.hold()
             script.release(lock)
             script.reply(0..<quorum - 1, .granted)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(quorum - 1, .granted)
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
         }
     }
 
@@ -25,7 +25,7 @@ struct ReleaseTests {
             let lock = script.hold()
             script.release(lock)
             script.reply(0...1, .missing)
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
         }
     }
 
@@ -51,9 +51,9 @@ struct ReleaseTests {
             script.disconnect(0)
             script.disconnect(1)
             script.release(lock)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(2, .granted)
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
         }
     }
 
@@ -64,9 +64,9 @@ struct ReleaseTests {
             script.release(lock)
             script.reply(0, .granted)
             script.advance(by: .milliseconds(100) - Nanoseconds(1))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.advance(by: Nanoseconds(1))
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
         }
     }
 
@@ -76,7 +76,7 @@ struct ReleaseTests {
             let lock = script.hold()
             for node in 0..<3 { script.disconnect(node) }
             script.release(lock)
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
             for node in 0..<3 { #expect(script.engine.nodes.owedReleases(of: node) == 1) }
         }
     }
@@ -87,7 +87,7 @@ struct ReleaseTests {
             let lock = script.hold()
             script.release(lock)
             script.disconnect(0)
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
         }
     }
 
@@ -98,9 +98,9 @@ struct ReleaseTests {
             script.release(lock)
             script.reply(0, .error("BUSY"))
             script.reply(1, .granted)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(2, .error("BUSY"))
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
         }
     }
 
@@ -112,9 +112,9 @@ struct ReleaseTests {
             script.release(lock)
             #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000)), .verb(.release())])
             script.reply(0, .granted)
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
             script.release(lock)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             #expect(script.operations(0).count == 2)
         }
     }
@@ -125,10 +125,10 @@ struct ReleaseTests {
             let lock = script.hold()
             script.pause(for: .seconds(60))
             script.timer()
-            _ = script.news()
+            _ = script.takeAnswers()
             script.release(lock)
             script.reply(0, .missing)
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
         }
     }
 
@@ -140,7 +140,7 @@ struct ReleaseTests {
             script.release(first)
             let second = script.acquire()
             for node in 0..<3 { script.serve(node) }
-            guard case .granted(second, _) = script.news().last else {
+            guard case .granted(second, _) = script.takeAnswers().last else {
                 Issue.record("not granted")
                 return
             }
@@ -148,7 +148,7 @@ struct ReleaseTests {
         }
     }
 
-    @Test("The run of an ended lock is reused with another generation")
+    @Test("A released lock's slot is reused, and its stale ID is ignored")
     func reusedSlot() {
         play(nodes: 1) { script in
             let first = script.hold()
@@ -158,7 +158,7 @@ struct ReleaseTests {
             let second = script.hold()
             #expect(first.index == second.index)
             #expect(first != second)
-            _ = script.news()
+            _ = script.takeAnswers()
             // Calls for the first lock do not affect the second.
             script.release(first)
             script.cancel(first)

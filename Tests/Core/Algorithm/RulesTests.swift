@@ -143,13 +143,13 @@ struct QuorumTests {
         }
     }
 
-    @Test("a list with one node more always shares a node with the list before", arguments: 1..<Limits.nodes)
+    @Test("quorums before and after adding one node always overlap", arguments: 1..<Limits.nodes)
     func oneNodeMore(nodes: Int) {
         // Two sets of this many nodes that share none would need more nodes than there are.
         #expect(Rules.quorum(of: nodes) + Rules.quorum(of: nodes + 1) > nodes + 1)
     }
 
-    @Test("a node is to spare if any one may fail; a list in which all are needed has none to spare")
+    @Test("there is a spare node if any one node may fail, ignoring lists whose quorum needs all nodes")
     func spare() {
         let quorum = Quorum(nodes: 7, lists: [set(0, 1, 2)])
         #expect(quorum.hasSpare(among: set(0, 1, 2)))
@@ -159,7 +159,7 @@ struct QuorumTests {
         #expect(!joint.hasSpare(among: set(0, 1, 2, 3, 4)), "the new list has exactly a quorum")
     }
 
-    @Test("A new list of one node counts like any other")
+    @Test("A new node list with a single node takes part in the joint quorum")
     func listOfOne() {
         let quorum = Quorum(nodes: 4, lists: [NodeSet(first: 3), NodeSet(3)])
         #expect(quorum.isMetInOneList(by: NodeSet(3)))

@@ -20,17 +20,17 @@ struct TwoListTests {
         play { script in
             script.acquire()
             script.reply([0, 1], .granted)
-            #expect(script.news() == [], "no node of the new list")
+            #expect(script.takeAnswers() == [], "no node of the new list")
             script.reply(3, .granted)
-            #expect(script.news() == [], "a majority of all nodes, and one node of the new list")
+            #expect(script.takeAnswers() == [], "a majority of all nodes, and one node of the new list")
             script.reply(4, .granted)
-            #expect(script.news().count == 1)
+            #expect(script.takeAnswers().count == 1)
         }
         play { script in
             script.acquire()
             script.reply([2, 0], .granted)
             script.reply(4, .granted)
-            #expect(script.news().count == 1, "node 2 counts for both lists")
+            #expect(script.takeAnswers().count == 1, "node 2 counts for both lists")
         }
     }
 
@@ -40,7 +40,8 @@ struct TwoListTests {
             let lock = script.acquire(attempts: 1)
             script.reply([0, 1], .refused())
             let votes: [Vote] = [.heldByAnother, .heldByAnother, .pending, .pending, .pending]
-            #expect(script.news() == [.refused(lock, Refusal(reason: .heldByAnother, attempts: 1, votes: votes))])
+            #expect(
+                script.takeAnswers() == [.refused(lock, Refusal(reason: .heldByAnother, attempts: 1, votes: votes))])
         }
     }
 
@@ -50,14 +51,14 @@ struct TwoListTests {
             let lock = script.hold()
             script.extend(lock)
             script.reply([0, 1, 2], .granted)
-            #expect(script.news() == [], "one node of the new list")
+            #expect(script.takeAnswers() == [], "one node of the new list")
             script.reply(3, .granted)
-            #expect(script.news().count == 1)
+            #expect(script.takeAnswers().count == 1)
             script.reply(4, .granted)
             script.extend(lock)
             script.reply([3, 4], .missing)
             // A client that knows only the new list can have them now.
-            guard case .lost(lock, let loss)? = script.news().dropLast().last else {
+            guard case .lost(lock, let loss)? = script.takeAnswers().dropLast().last else {
                 return script.complain("not lost")
             }
             #expect(loss.reason == .taken || loss.reason == .keyGone)

@@ -28,14 +28,14 @@ struct VetoTests {
     }
 
     @Test(
-        "A request waits for a node that is responsive or on its first dial, and its refusal defeats the request",
+        "During recovery, a request waits for a responsive or connecting node, whose refusal is a veto",
         arguments: [false, true], [false, true])
     func veto(isFirstDial: Bool, refuses: Bool) {
         play { script in
             if !isFirstDial { script.connected(2) }
             let lock = attempt(script)
             script.advance(by: .milliseconds(isFirstDial ? 900 : 90))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             if isFirstDial { script.connected(2) }
             if refuses { script.refuse(2) } else { script.serve(2) }
             #expect(refuses ? script.refusal(of: lock)?.reason == .heldByAnother : script.wasGranted(lock))
@@ -43,7 +43,8 @@ struct VetoTests {
     }
 
     @Test(
-        "A node that gives no vote stops a job, but no request", arguments: Absence.allCases, [Workload.request, .job])
+        "During recovery, a node that does not vote blocks a job, but not a request", arguments: Absence.allCases,
+        [Workload.request, .job])
     func noVeto(absence: Absence, workload: Workload) {
         play { script in
             if absence == .quarantined { script[server: 2].record = nil }
@@ -57,7 +58,7 @@ struct VetoTests {
         }
     }
 
-    @Test("A first dial that fails ends the veto, and the client has a quorum")
+    @Test("A node whose first connection fails has no veto, so the lock is granted")
     func failedFirstDial() {
         play { script in
             let lock = attempt(script)

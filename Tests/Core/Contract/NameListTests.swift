@@ -5,13 +5,15 @@ import Testing
 
 @Suite("Several names at once", .throttled(.computation))
 struct NameListTests {
-    @Test("A key with several names has them back, whatever bytes they have", arguments: [1, 2, 255, 256, 1_024])
+    @Test(
+        "A list of names survives encoding and decoding, whatever bytes the names contain",
+        arguments: [1, 2, 255, 256, 1_024])
     func names(length: Int) {
         let names = (0..<32).map { [UInt8](repeating: UInt8($0), count: length) }
         #expect(NameList.names(in: NameList.joined(names)) == names)
     }
 
-    @Test("A key that is cut off has the names before the cut")
+    @Test("A truncated name list decodes to the names before the cut")
     func cutOff() {
         let key = NameList.joined([[1, 2], [3, 4]])
         for count in 0..<key.count {
@@ -19,7 +21,7 @@ struct NameListTests {
         }
     }
 
-    @Test("They take one command for each node, and a quorum of votes")
+    @Test("A multi-resource lock needs one command per node, and a quorum of votes")
     func roundTrip() {
         play(nodes: 3) { script in
             let lock = script.acquire(names: ["a", "b", "c"])
@@ -27,7 +29,7 @@ struct NameListTests {
                 #expect(script.sent(node).map(\.names) == [["a", "b", "c"].map { [UInt8]($0.utf8) }])
             }
             script.reply(0...1, .granted)
-            guard case .granted(lock, _)? = script.news().last else { return script.complain("not granted") }
+            guard case .granted(lock, _)? = script.takeAnswers().last else { return script.complain("not granted") }
             script.release(lock)
             #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000, .contended)), .verb(.release())])
         }
@@ -38,12 +40,14 @@ struct NameListTests {
         play(nodes: 3) { script in
             let lock = script.acquire(names: ["a", "b", "c"])
             script.reply(0...1, .refused(.name(2), milliseconds: 5_000))
-            guard case .refused(lock, let refusal)? = script.news().last else { return script.complain("not refused") }
+            guard case .refused(lock, let refusal)? = script.takeAnswers().last else {
+                return script.complain("not refused")
+            }
             #expect(refusal.reason == .heldByAnother && refusal.takenName == 2)
         }
     }
 
-    @Test("A waiter hears of all names, and tries again when one is released")
+    @Test("A multi-resource waiter subscribes to all its names, and retries when one is released")
     func waits() {
         play(nodes: 3) {
             $0.fallbackDelay = .seconds(3_000)

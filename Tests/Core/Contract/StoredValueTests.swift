@@ -33,7 +33,7 @@ struct StoredValueTests {
         }
     }
 
-    @Test("A key for several holders has its rows beside it, and is foreign without them")
+    @Test("A reader or semaphore key is parsed with its holder entries, and counts as foreign without them")
     func sharedHolders() {
         let row = StoredValue.SharedHolder(ownerID: OwnerID(number: 1), label: "web-1")
         func stored(_ text: String, _ sharedHolders: [StoredValue.SharedHolder]) -> StoredValue? {
@@ -45,7 +45,7 @@ struct StoredValueTests {
         #expect(stored("redlock:reserved \(WaitQueue.Order.last)", [row])?.holders == [])
     }
 
-    @Test("A number after another prefix is no count of permits")
+    @Test("A permit count with a foreign prefix is not parsed as a semaphore")
     func foreignPermits() {
         let bytes = [UInt8]("another:permits 5".utf8)
         #expect(StoredValue(bytes) == .other(bytes))

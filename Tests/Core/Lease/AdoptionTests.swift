@@ -36,7 +36,7 @@ struct AdoptionTests {
         return nil
     }
 
-    @Test("a detached lease keeps its keys, and is a lease again when a quorum has extended them")
+    @Test("a detached lease keeps its keys, and is adopted once a quorum has extended them")
     func handOn() throws {
         try play { script in
             let ownerID = try detached(script)
@@ -59,7 +59,7 @@ struct AdoptionTests {
         }
     }
 
-    @Test("a lease that has expired, or is another's now, is not adopted, and nothing is set or deleted")
+    @Test("adoption fails if the lease has expired or another client holds the lock, and changes no key")
     func tooLate() throws {
         try play { script in
             let ownerID = try detached(script)

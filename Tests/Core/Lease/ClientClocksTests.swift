@@ -12,7 +12,7 @@ struct ClientClocksTests {
             for node in 0..<3 { stage.serve(node) }
             let lock = stage.acquire(ttl: .seconds(10), autoRenew: autoRenew)
             for node in 0..<3 { stage.serve(node) }
-            _ = stage.news()
+            _ = stage.takeAnswers()
             stage.advance(by: .seconds(1))
             for node in 0..<3 { stage.serve(node) }
             try script(stage, lock)
@@ -29,13 +29,13 @@ struct ClientClocksTests {
     func doubtfulLease() {
         Self.play { script, lock in
             Self.gain(script, .seconds(20))
-            #expect(script.doubts == [script.now])
+            #expect(script.unconfirmedLeases == [script.now])
             #expect(script.unanswered(0).map(\.operation) == [.verb(.extend(milliseconds: 9_000))])
             guard case .atRisk(let report)? = script.risks.last else { return script.complain("no risk") }
             #expect(report.risk == .clockGained && report.clockGain == .seconds(20))
             // The wall clock was only set; the nodes still have the keys.
             for node in 0..<3 { script.serve(node) }
-            guard case .extended(lock, let end, [])? = script.news().last else {
+            guard case .extended(lock, let end, [])? = script.takeAnswers().last else {
                 return script.complain("not extended")
             }
             #expect(end > script.now + .milliseconds(8_890))
@@ -49,14 +49,14 @@ struct ClientClocksTests {
             Self.gain(script, .seconds(20))
             script.serve(0)
             for node in 1...2 { script.disconnect(node) }
-            guard case .lost(lock, let loss)? = script.news().dropLast().last else {
+            guard case .lost(lock, let loss)? = script.takeAnswers().dropLast().last else {
                 return script.complain("not lost")
             }
             #expect(loss.reason == .clockGained && loss.clockGain == .seconds(20))
         }
     }
 
-    @Test("A request that arrives with the gain follows the lease that the gain has ended")
+    @Test("If a forward clock jump ends a lease, a request that arrives with the jump starts at once")
     func requestWithGain() {
         Self.play { script, lock in
             script.cancel(script.acquire(wait: .seconds(60)))
@@ -74,7 +74,7 @@ struct ClientClocksTests {
             for node in 0..<3 { script.expireKeys(on: node) }
             Self.gain(script, .seconds(20))
             for node in 0..<3 { script.serve(node) }
-            guard case .lost(lock, let loss)? = script.news().dropLast().last else {
+            guard case .lost(lock, let loss)? = script.takeAnswers().dropLast().last else {
                 return script.complain("not lost")
             }
             #expect(loss.reason == .taken && loss.clockGain == .seconds(20))
@@ -86,9 +86,9 @@ struct ClientClocksTests {
         Self.play { script, lock in
             Self.gain(script, .seconds(3))
             // 8,898 ms are left; subtract the 3 s that the clock gained.
-            #expect(script.doubts == [script.now + .milliseconds(5_898)])
+            #expect(script.unconfirmedLeases == [script.now + .milliseconds(5_898)])
             for node in 0..<3 { script.serve(node) }
-            guard case .extended(lock, let end, [])? = script.news().last else {
+            guard case .extended(lock, let end, [])? = script.takeAnswers().last else {
                 return script.complain("not extended")
             }
             #expect(end > script.now + .milliseconds(8_890))
@@ -102,9 +102,9 @@ struct ClientClocksTests {
             let caller = script.extend(lock)
             Self.gain(script, .seconds(20))
             script.reply(0..<3, .granted)
-            #expect(!script.news().contains { if case .extended = $0 { true } else { false } })
+            #expect(!script.takeAnswers().contains { if case .extended = $0 { true } else { false } })
             for node in 0..<3 { script.serve(node) }
-            #expect(script.news().contains { if case .extended(lock, _, [caller]) = $0 { true } else { false } })
+            #expect(script.takeAnswers().contains { if case .extended(lock, _, [caller]) = $0 { true } else { false } })
         }
     }
 
@@ -113,7 +113,9 @@ struct ClientClocksTests {
         Self.play { script, _ in
             let lock = script.acquire("other", ttl: .seconds(10))
             Self.gain(script, .seconds(20))
-            guard case .refused(lock, let refusal)? = script.news().last else { return script.complain("not refused") }
+            guard case .refused(lock, let refusal)? = script.takeAnswers().last else {
+                return script.complain("not refused")
+            }
             #expect(refusal.reason == .expired)
             for node in 0..<3 { script.serve(node) }
         }
@@ -126,7 +128,7 @@ struct ClientClocksTests {
         Self.play { script, _ in
             script.advance(by: .milliseconds(900))
             Self.gain(script, amount)
-            #expect(script.doubts.isEmpty)
+            #expect(script.unconfirmedLeases.isEmpty)
         }
     }
 
@@ -136,7 +138,7 @@ struct ClientClocksTests {
             script.wallLead = .zero
             let lock = script.hold()
             Self.gain(script, .seconds(100))
-            #expect(script.doubts.isEmpty)
+            #expect(script.unconfirmedLeases.isEmpty)
             script.release(lock)
         }
     }
@@ -156,7 +158,7 @@ struct ClientClocksTests {
             let end = script.now + .milliseconds(8_898)
             Self.gain(script, .seconds(Int64(first)))
             Self.gain(script, .seconds(1))
-            #expect(script.doubts.last == (first == 1 ? end - .seconds(2) : script.now))
+            #expect(script.unconfirmedLeases.last == (first == 1 ? end - .seconds(2) : script.now))
         }
     }
 

@@ -14,15 +14,15 @@ struct KeptKeyTests {
         let lock = script.acquire(minimumHold: atLeast)
         script.reply(0..<script.nodeCount, .granted)
         if beginsWork { script.beginWork(lock) }
-        _ = script.news()
+        _ = script.takeAnswers()
         return lock
     }
 
     private func refusal(_ script: Script) -> Refusal.Reason? {
-        if case .refused(_, let refusal)? = script.news().last { refusal.reason } else { nil }
+        if case .refused(_, let refusal)? = script.takeAnswers().last { refusal.reason } else { nil }
     }
 
-    @Test("Only work that began leaves a minimum hold", arguments: [true, false])
+    @Test("A release applies the minimum hold only if the work has begun", arguments: [true, false])
     func minimumHold(begins: Bool) {
         play { script in
             let lock = hold(script, beginsWork: begins)
@@ -33,7 +33,7 @@ struct KeptKeyTests {
         }
     }
 
-    @Test("Nodes that fail are asked again for the rest of a minimum hold")
+    @Test("A minimum hold is retried with its remaining time on nodes that return an error")
     func repeated() {
         play { script in
             let lock = hold(script)
@@ -45,27 +45,27 @@ struct KeptKeyTests {
             let again: [Command.Operation] =
                 [.verb(.release(keeping: .lock(milliseconds: 3_599_900)))]
             #expect((0..<3).map { script.unanswered($0).map(\.operation) } == [[], again, []])
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             for _ in again { script.reply(1, .granted) }
-            #expect(script.news() == [.released(lock)] && !script.isMinimumHoldLost)
+            #expect(script.takeAnswers() == [.released(lock)] && !script.isMinimumHoldLost)
         }
     }
 
-    @Test("A minimum hold is given up after one TTL, and each node that is away is owed it once")
+    @Test("Setting a minimum hold is abandoned after one TTL, and queued once for each unreachable node")
     func givenUp() {
         play { script in
             let lock = hold(script)
             for node in 0..<3 { script.disconnect(node) }
             script.release(lock)
             script.advance(by: .milliseconds(9_999))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.advance(by: .milliseconds(1))
-            #expect(script.news() == [.released(lock)] && script.isMinimumHoldLost)
+            #expect(script.takeAnswers() == [.released(lock)] && script.isMinimumHoldLost)
             #expect((0..<3).map(script.engine.nodes.owedReleases) == [1, 1, 1])
         }
     }
 
-    @Test("What a release leaves does not last longer because it is late, and is not missed when it is over")
+    @Test("A delayed release does not lengthen the minimum hold, and an elapsed hold is not reported lost")
     func late() {
         let command = Command(
             .verb(.release(keeping: .lock(milliseconds: 1_500))), key: [1], ownerID: OwnerID(number: 1))
@@ -78,7 +78,7 @@ struct KeptKeyTests {
             script.beginWork(lock)
             script.release(lock)
             script.advance(by: .seconds(1))
-            #expect(script.news() == [.released(lock)] && !script.isMinimumHoldLost)
+            #expect(script.takeAnswers() == [.released(lock)] && !script.isMinimumHoldLost)
         }
     }
 
@@ -92,7 +92,7 @@ struct KeptKeyTests {
     }
 
     @Test(
-        "One node cannot end a request",
+        "A permit count mismatch on a single node does not fail a request",
         arguments: [Mode.shared, .permit(0, of: 2)],
         [Answer.refused(.otherPermits(7)), .error("PERMITS it has 7")])
     func onePermanentRefusal(mode: Mode, reply: Answer) {
@@ -104,7 +104,7 @@ struct KeptKeyTests {
         }
     }
 
-    @Test("The number of permits in an error is that of most nodes")
+    @Test("A permit count mismatch reports the count that most nodes have")
     func otherPermits() {
         play { script in
             script.acquire(mode: .permit(0, of: 3))
@@ -126,7 +126,7 @@ struct KeptKeyTests {
         }
     }
 
-    @Test("What keeps clients of the old list out is carried over, and nothing else")
+    @Test("Carry-over copies only long-lived locks that may block clients of the old node list")
     func carryOver() {
         for (letters, state) in [
             ("11...", "needed"), ("1-...", "unconfirmed"), ("111ss", "needed"),
@@ -151,7 +151,7 @@ struct KeptKeyTests {
         #expect(LockReport([reserved, reserved] + keys(".")).state == .reserved)
     }
 
-    @Test("Digits that begin two owner IDs break no lock")
+    @Test("Breaking a lock fails if the owner ID prefix is ambiguous")
     func ambiguousDigits() {
         #expect(throws: Break.AmbiguousOwnerID.self) { try Break([1], keys("12."), lists: [], digits: "00") }
     }
@@ -168,7 +168,7 @@ struct KeptKeyTests {
         }
     }
 
-    @Test("A release at the end of the minimum hold leaves nothing, and reports nothing as remembered")
+    @Test("A release at the end of the minimum hold deletes the key, and does not report the hold as lost")
     func minimumHoldOver() {
         play(nodes: 1) { script in
             let lock = script.acquire(minimumHold: .seconds(1))
@@ -199,7 +199,7 @@ struct KeptKeyTests {
         }
     }
 
-    @Test("A minimum hold that is owed to a node ends together with the others")
+    @Test("A minimum hold that is delivered after a reconnect expires at the same time as on the other nodes")
     func owed() {
         play { script in
             let lock = hold(script)

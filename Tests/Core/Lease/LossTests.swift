@@ -21,10 +21,10 @@ struct LossTests {
             let lock = script.hold(ttl: .seconds(10))
             let end = script.now + .milliseconds(9_898)
             script.advance(to: end - margin - Nanoseconds(1))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.advance(by: Nanoseconds(1))
             let reason: Loss.Reason = margin == .zero ? .expired : .notExtended
-            #expect(script.news() == [.lost(lock, Loss(reason: reason, validUntil: end, votes: [.granted]))])
+            #expect(script.takeAnswers() == [.lost(lock, Loss(reason: reason, validUntil: end, votes: [.granted]))])
         }
     }
 
@@ -38,7 +38,7 @@ struct LossTests {
             var loss = Loss(reason: .expired, validUntil: end, votes: [.pending])
             // The first extension was due after a third of the TTL.
             loss.pause = .seconds(3_600) - .seconds(10) / 3
-            #expect(script.news() == [.lost(lock, loss)])
+            #expect(script.takeAnswers() == [.lost(lock, loss)])
             #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000))], "it does not extend what is over")
         }
     }
@@ -52,7 +52,7 @@ struct LossTests {
             let pause = script.now - (end - .milliseconds(9_898)) - .seconds(10) / 3
             script.timer()
             let loss = Loss(reason: .notExtended, validUntil: end, votes: [.pending], pause: pause)
-            #expect(script.news() == [.lost(lock, loss)])
+            #expect(script.takeAnswers() == [.lost(lock, loss)])
         }
     }
 
@@ -67,11 +67,11 @@ struct LossTests {
             let end = script.now + .milliseconds(9_898)
             let caller = script.extend(lock)
             script.reply(0..<quorum - 1, answer)
-            #expect(script.news() == [], "what is still open could make it a loss")
+            #expect(script.takeAnswers() == [], "what is still open could make it a loss")
             script.reply(quorum - 1, answer)
             let votes: [Vote] = .counts((vote, quorum), (.pending, nodes - quorum))
             #expect(
-                script.news() == [
+                script.takeAnswers() == [
                     .lost(lock, Loss(reason: .taken, validUntil: end, votes: votes)),
                     .notExtended(lock, ExtensionRefusal(reason: .lost, votes: votes), [caller]),
                 ])
@@ -88,7 +88,7 @@ struct LossTests {
             script.reply(0, .missing)
             let refusal = ExtensionRefusal(reason: .lost, votes: [.missing])
             #expect(
-                script.news() == [
+                script.takeAnswers() == [
                     .lost(lock, Loss(reason: .taken, validUntil: end, votes: [.missing])),
                     .notExtended(lock, refusal, [second]), .notExtended(lock, refusal, [first]),
                 ])
@@ -102,7 +102,7 @@ struct LossTests {
             let caller = script.extend(lock)
             script.reply(0...1, .missing)
             script.reply(2...4, .granted)
-            #expect(script.news() == [.extended(lock, until: script.now + .milliseconds(9_898), [caller])])
+            #expect(script.takeAnswers() == [.extended(lock, until: script.now + .milliseconds(9_898), [caller])])
         }
     }
 
@@ -115,7 +115,7 @@ struct LossTests {
             script.advance(by: .milliseconds(100))
             let votes: [Vote] = [.missing, .timedOut, .timedOut]
             #expect(
-                script.news() == [
+                script.takeAnswers() == [
                     .notExtended(lock, ExtensionRefusal(reason: .notExtended, votes: votes), [caller])
                 ])
         }
@@ -128,11 +128,11 @@ struct LossTests {
             let end = script.now + .milliseconds(9_898)
             let caller = script.extend(lock)
             script.reply(0...1, .missing)
-            #expect(script.news() == [], "it cannot be extended any more, but it may be lost")
+            #expect(script.takeAnswers() == [], "it cannot be extended any more, but it may be lost")
             script.reply(2, .missing)
             let votes: [Vote] = [.missing, .missing, .missing, .pending]
             #expect(
-                script.news() == [
+                script.takeAnswers() == [
                     .lost(lock, Loss(reason: .taken, validUntil: end, votes: votes)),
                     .notExtended(lock, ExtensionRefusal(reason: .lost, votes: votes), [caller]),
                 ])
@@ -146,7 +146,7 @@ struct LossTests {
             let lock = script.hold(ttl: .seconds(10), maximumHold: .seconds(5))
             script.advance(by: .milliseconds(4_500))
             let loss = Loss(reason: .maximumHold, validUntil: start + .seconds(5), votes: [.granted])
-            #expect(script.news() == [.lost(lock, loss)])
+            #expect(script.takeAnswers() == [.lost(lock, loss)])
         }
     }
 
@@ -157,10 +157,10 @@ struct LossTests {
             // A tenth of this TTL would be more than the whole hold.
             let lock = script.hold(ttl: .seconds(100), maximumHold: .seconds(2))
             script.advance(by: .milliseconds(1_799))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.advance(by: .milliseconds(1))
             let loss = Loss(reason: .maximumHold, validUntil: start + .seconds(2), votes: [.granted])
-            #expect(script.news() == [.lost(lock, loss)])
+            #expect(script.takeAnswers() == [.lost(lock, loss)])
         }
     }
 
@@ -180,11 +180,11 @@ struct LossTests {
             let lock = script.hold(ttl: .seconds(10))
             script.advance(by: .seconds(9))
             for node in 0..<3 { #expect(script.operations(node) == [.verb(.acquire(milliseconds: 10_000))]) }
-            _ = script.news()
+            _ = script.takeAnswers()
             script.release(lock)
             for node in 0..<3 { #expect(script.operations(node).last == .verb(.release())) }
             script.reply(0...1, .granted)
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
         }
     }
 
@@ -194,7 +194,7 @@ struct LossTests {
             let lock = script.hold(ttl: .seconds(10), autoRenew: true)
             script.release(lock)
             script.advance(by: .seconds(100))
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
         }
     }
 }

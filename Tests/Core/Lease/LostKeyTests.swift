@@ -26,7 +26,7 @@ struct LostKeyTests {
         for node in 0..<script.nodeCount {
             if nodes.contains(node) { script.serve(node) } else { script.reply(node, .error("ERR busy")) }
         }
-        _ = script.news()
+        _ = script.takeAnswers()
         return lock
     }
 
@@ -96,7 +96,7 @@ struct LostKeyTests {
             script.advance(by: .milliseconds(500))
             script.extend(lock)
             script.serve(0)
-            guard case .lost(lock, let loss)? = script.news().dropLast().last else {
+            guard case .lost(lock, let loss)? = script.takeAnswers().dropLast().last else {
                 return script.complain("not lost")
             }
             #expect(loss.reason == .keyGone)
@@ -119,14 +119,14 @@ struct LostKeyTests {
         }
     }
 
-    @Test("A key that is missing on all nodes was taken")
+    @Test("A lease whose key is missing on all nodes is lost with the reason `taken`")
     func deletedEverywhere() {
         Self.play { script in
             let lock = Self.hold(script, [0, 1, 2, 3, 4])
             for node in 0...4 { Self.strobe(script, node) }
             script.extend(lock)
             for node in 0...4 { script.serve(node) }
-            guard case .lost(lock, let loss)? = script.news().dropLast().last else {
+            guard case .lost(lock, let loss)? = script.takeAnswers().dropLast().last else {
                 return script.complain("not lost")
             }
             #expect(loss.reason == .taken)

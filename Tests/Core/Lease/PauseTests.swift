@@ -253,7 +253,7 @@ struct PauseTests {
         }
     }
 
-    @Test("A risk after a pause names the pause, and ends with the extension")
+    @Test("An at-risk report after a process pause names the pause, and an extension clears the risk")
     func risk() {
         play(nodes: 3) { script in
             _ = script.hold(autoRenew: true)
@@ -279,7 +279,7 @@ struct PauseTests {
         }
     }
 
-    @Test("A risk after a pause has no votes from before it")
+    @Test("An at-risk report after a process pause includes no votes from before the pause")
     func riskWithoutOldVotes() {
         play(nodes: 3) { script in
             _ = script.hold(autoRenew: true)
@@ -303,7 +303,7 @@ struct PauseTests {
         }
     }
 
-    @Test("A sum of pauses ends with the last of the longest")
+    @Test("The end time of summed process pauses is that of the most recent longest pause")
     func sumOfPauses() {
         let origin = Instant(nanoseconds: 0)
         var pauses = Pauses()

@@ -99,7 +99,7 @@ struct ReclaimTests {
     }
 
     @Test(
-        "A holder that comes after a request like its own can have been granted is told of a loss",
+        "A holder loses its lease if it reconnects after the quarantine for its workload has ended",
         arguments: [(Workload.request, "lost-data", true), (.job, "first-use", true), (.job, "lost-data", false)])
     func late(workload: Workload, cause: String, isLost: Bool) {
         play(for: workload) { script, _ in
@@ -136,7 +136,9 @@ struct ReclaimTests {
         }
     }
 
-    @Test("The key of the previous holder may be in the way until the short quarantine ends", arguments: [false, true])
+    @Test(
+        "A reclaim that the previous holder's key blocks is retried until the short quarantine ends",
+        arguments: [false, true])
     func previousKey(isReleased: Bool) {
         play(for: .job) { script, _ in
             script.expireKeys(on: 0)
@@ -194,7 +196,8 @@ struct ReclaimTests {
         return dials
     }
 
-    @Test("While all replicas follow, dials are rare, and their failure costs nothing", arguments: [0, 2])
+    @Test(
+        "While all replicas are connected, failover checks are rare, and a failed check is harmless", arguments: [0, 2])
     func evidence(replicas: Int) {
         play(replicas: replicas) { script, lock in
             #expect(refuseDials(script, for: .seconds(60)) == 3 && !script.hasLoss)
@@ -220,7 +223,7 @@ struct ReclaimTests {
         }
     }
 
-    @Test("A holder dials when its server hangs, and at once again when a dial times out")
+    @Test("A holder opens a new connection when its server hangs, and retries at once after a timeout")
     func hangs() {
         play(replicas: 1) { script, _ in
             script.advance(by: .milliseconds(1_100))
@@ -232,7 +235,7 @@ struct ReclaimTests {
         }
     }
 
-    @Test("Without evidence, a holder dials at half of the short quarantine; an idle client does not dial")
+    @Test("Without replica status, a holder checks for a failover after 1.5 s, and an idle client does not")
     func interval() {
         play { script, lock in
             let start = script.now - .seconds(1)
@@ -246,7 +249,7 @@ struct ReclaimTests {
         }
     }
 
-    @Test("After an idle time, a lock is asked for only when a new connection has reached the same server")
+    @Test("After an idle period, an acquire is sent only once a new connection has reached the same server")
     func idle() {
         play { script, lock in
             script.release(lock)
@@ -260,7 +263,7 @@ struct ReclaimTests {
         }
     }
 
-    @Test("If the address leads elsewhere, the holder marks the old server as deposed, moves and reclaims")
+    @Test("If the address points to a new server, the holder marks the old one deposed and reclaims its lock")
     func moves() {
         play { script, _ in
             while !script.isConfirming(0) {

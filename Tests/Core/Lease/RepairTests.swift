@@ -13,7 +13,7 @@ struct RepairTests {
         let lock = script.acquire(autoRenew: autoRenew)
         script.reply(0..<4, .granted)
         script.advance(by: .milliseconds(20))
-        _ = script.news()
+        _ = script.takeAnswers()
         return lock
     }
 
@@ -130,7 +130,7 @@ struct RepairTests {
             script.advance(by: .milliseconds(50))
             #expect(repairs(script, 0) == [], "not before it is won")
             script.reply(4, .granted)
-            #expect(script.news().count == 1)
+            #expect(script.takeAnswers().count == 1)
             script.advance(by: .seconds(1))
             for node in 0..<2 {
                 #expect(repairs(script, node).count == 1)
@@ -237,7 +237,7 @@ struct RepairTests {
         }
     }
 
-    @Test("A late grant takes back the repair that was planned for its node")
+    @Test("A late grant cancels the repair that was scheduled for its node")
     func lateGrantEndsPlan() {
         play { script in
             let lock = script.acquire()
@@ -283,7 +283,7 @@ struct RepairTests {
         }
     }
 
-    @Test("The key of an earlier round counts for a node until it says that the key is gone")
+    @Test("A node counts as having the key until it reports the key missing")
     func unheardNode() {
         play { script in
             let lock = script.hold()
@@ -310,7 +310,7 @@ struct RepairTests {
     }
 
     @Test(
-        "A node that could be sent neither the take nor a repair is owed no release",
+        "No release is queued for a node that was sent neither the acquire nor a repair",
         arguments: [Answer.granted, .refused()])
     func neverRepaired(fourth: Answer) {
         play(nodes: 5) { script in
@@ -423,7 +423,7 @@ extension RepairTests {
         }
     }
 
-    @Test("A node that granted is a confirmed node, even if it fails to raise its number")
+    @Test("A node that granted needs no repair, even if it fails to raise its fencing counter")
     func guardWithoutRaise() {
         play(nodes: 5) { script in
             script.acquire(wallClock: 1_000)
@@ -449,7 +449,7 @@ extension RepairTests {
         }
     }
 
-    @Test("A late grant of an earlier extension makes no guard, because its key ends earlier")
+    @Test("A node that confirmed only an earlier extension is repaired, because its key expires sooner")
     func grantOfEarlierRound() {
         play { script in
             let lock = script.hold()

@@ -224,7 +224,7 @@ struct RiskTests {
         }
     }
 
-    @Test("After a lesser risk only a greater one is reported")
+    @Test("A lease that is at risk is reported again only if the risk gets worse")
     func greaterRisk() {
         play(nodes: 3) { script in
             let lock = script.acquire()

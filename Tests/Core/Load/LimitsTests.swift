@@ -88,7 +88,7 @@ struct LimitsTests {
             script.fill(0, with: .verb(.acquire(milliseconds: 1_000)), times: Limits.commandsPerNode)
             let lock = script.acquire()
             let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.overloaded)])
-            #expect(script.news() == [.refused(lock, refusal)])
+            #expect(script.takeAnswers() == [.refused(lock, refusal)])
         }
     }
 
@@ -121,7 +121,7 @@ struct LimitsTests {
             for node in 0..<nodes { script.serve(node) }
             script.release(lock)
             for node in 0..<nodes { script.serve(node) }
-            #expect(script.news().last == .released(lock))
+            #expect(script.takeAnswers().last == .released(lock))
         }
     }
 
@@ -153,7 +153,7 @@ struct LimitsTests {
         #expect(pauses == [half, Limits.lastReconnectDelay, half])
     }
 
-    @Test("Only a number that can confirm one above all clocks is near their end")
+    @Test("A counter is near the timestamp limit only if it could confirm a counter above that limit")
     func clocksEnd() {
         let lowest = Limits.fencingProposal + 1 - Limits.fencingCountersMissed
         #expect(Limits.isNearClocksEnd(lowest) && !Limits.isNearClocksEnd(lowest - 1))
@@ -186,7 +186,7 @@ struct LimitsTests {
         #expect(Limits.lastReconnectDelay == .seconds(1))
     }
 
-    @Test("The node timeout is for each round trip of the slowest store")
+    @Test("The node timeout is multiplied by the round trips that the slowest store needs")
     func stores() {
         var parameters = Parameters(nodes: 4)
         parameters.adapt(to: [.redis, .mariaDB, .postgreSQL, .etcd])
@@ -194,7 +194,7 @@ struct LimitsTests {
         #expect(parameters.unpipelined == NodeSet(1).union(NodeSet(3)))
     }
 
-    @Test("Requests are followed up in the order of their first change, and no more are served than the limit")
+    @Test("The lock table returns changed requests in order, and admits no more than its capacity")
     func lockTable() {
         var table = LockTable()
         #expect(table.capacity == Limits.locks && table.index(of: LockID(generation: 0, index: 0)) == nil)

@@ -18,7 +18,7 @@ struct LoadTests {
     private func hold(_ key: String, ttl: Int64 = 9, autoRenew: Bool = false, _ script: Script) -> LockID {
         let lock = script.acquire(key, ttl: .seconds(ttl), autoRenew: autoRenew)
         script.serve(0)
-        _ = script.news()
+        _ = script.takeAnswers()
         return lock
     }
 
@@ -41,7 +41,7 @@ struct LoadTests {
     }
 
     @Test(
-        "The backlog waits until a stalled node has answered all that timed out, although its in-flight limit has capacity before"
+        "The backlog waits until a stalled node has answered all timed-out commands, even if it has capacity"
     )
     func capacityDuringStall() {
         play(nodes: 1, { $0.inFlightLimit = 4...4 }) { script in
@@ -66,7 +66,7 @@ struct LoadTests {
         }
     }
 
-    @Test("A front waits only briefly for capacity if a request behind it is overdue, and so does its successor")
+    @Test("The head of a queue waits only briefly for capacity if a request behind it is overdue")
     func hurried() {
         play(nodes: 1, narrow) { script in
             func wait(_ lock: LockID) -> Nanoseconds {
@@ -118,7 +118,7 @@ struct LoadTests {
         }
     }
 
-    @Test("First extensions are spread as soon as the leases fill the least in-flight limit")
+    @Test("First extensions are staggered once the leases fill the minimum in-flight limit")
     func firstSpread() {
         play(nodes: 1, narrow) { script in
             let times = ["a", "b"].map {
@@ -143,7 +143,7 @@ struct LoadTests {
         }
     }
 
-    @Test("A node that is away has no capacity to give")
+    @Test("An unreachable node does not count as having capacity")
     func nodeAway() {
         play(nodes: 3, narrow) { script in
             script.disconnect(2)
@@ -160,7 +160,7 @@ struct LoadTests {
             script.acquire("a")
             script.acquire("b")
             script.disconnect(0)
-            #expect(script.news().count == 2)
+            #expect(script.takeAnswers().count == 2)
             #expect(overloads(script) == 0)
         }
     }
@@ -172,7 +172,7 @@ struct LoadTests {
         } script: { script in
             for key in ["a", "b", "c"] { script.acquire(key, wait: .seconds(5), attempts: 1) }
             script.advance(by: .milliseconds(100))
-            #expect(script.news().count == 2)
+            #expect(script.takeAnswers().count == 2)
             script.serve(0)
             #expect(script.hasKey(0, "c"))
         }
@@ -225,7 +225,7 @@ struct LoadTests {
         }
     }
 
-    @Test("The pace refuses only if the attempts ahead take longer than the wait, and it has measured for that long")
+    @Test("Load is shed only if the backlog outlasts the wait, and throughput was measured for that long")
     func paceOfAttempts() {
         func takesLonger(_ attempts: Int, than milliseconds: Int64, begun: Int) -> Bool {
             var pace = Pace()
@@ -253,12 +253,12 @@ struct LoadTests {
             let end = script.now + .milliseconds(9_898)
             script.advance(by: .milliseconds(50))
             script.reply(0, .granted)
-            #expect(script.news().last == .granted(lock, Grant(validUntil: end, attempts: 1, votes: [.granted])))
+            #expect(script.takeAnswers().last == .granted(lock, Grant(validUntil: end, attempts: 1, votes: [.granted])))
         }
     }
 
     @Test(
-        "Extensions and attempts take turns, until a lease is half-way from its last round to its loss",
+        "Extensions alternate with attempts in the backlog, but go first once half-way to a loss",
         arguments: [(4_000, ["short", "old", "long", "new"]), (4_002, ["short", "long", "old", "new"])])
     func order(age: Int, expected: [String]) {
         play(nodes: 1, narrow) { script in
@@ -283,11 +283,11 @@ struct LoadTests {
             let end = script.now + .milliseconds(9_898)
             script.advance(by: .milliseconds(50))
             script.serve(0)
-            #expect(script.news().last == .extended(lock, until: end, [caller]))
+            #expect(script.takeAnswers().last == .extended(lock, until: end, [caller]))
         }
     }
 
-    @Test("A lease whose extension comes too late gives way to one that can be kept")
+    @Test("An extension that is too late to save its lease yields to one that is still in time")
     func tooLate() {
         play(nodes: 1, narrow) { script in
             var leases = [hold("late", ttl: 1, script)]
@@ -308,10 +308,10 @@ struct LoadTests {
             let locks = ["a", "b"].map { script.acquire($0) }
             script.fill(0, with: .verb(.release()), times: 1)
             script.advance(by: .milliseconds(399))
-            _ = script.news()
+            _ = script.takeAnswers()
             script.advance(by: .milliseconds(1))
             let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.stalled)])
-            #expect(script.news() == locks.map { .refused($0, refusal) })
+            #expect(script.takeAnswers() == locks.map { .refused($0, refusal) })
             #expect(overloads(script) == 1)
         }
     }
@@ -323,7 +323,7 @@ struct LoadTests {
             script.advance(by: .milliseconds(50))
             script.reply(0, .granted)
         }
-        _ = script.news()
+        _ = script.takeAnswers()
     }
 
     @Test("A request that the backlog will not reach in time is refused at once and for good, with one report")
@@ -332,19 +332,19 @@ struct LoadTests {
             crowd(granting: 10, script)
             let locks = [script.acquire("a"), script.acquire("b", wait: .milliseconds(500))]
             let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.overloaded)])
-            #expect(script.news() == locks.map { .refused($0, refusal) })
+            #expect(script.takeAnswers() == locks.map { .refused($0, refusal) })
             #expect(overloads(script) == 1)
         }
     }
 
     @Test(
-        "A request waits if it has more time than the overload has lasted, or than the backlog will take",
+        "A request is not shed if its wait exceeds the overload's age or the backlog's expected delay",
         arguments: [(7, 0), (10, 501), (22, 0)])
     func noEarlyRefusal(granted: Int, wait: Int) {
         play(nodes: 1, narrow) { script in
             crowd(granting: granted, script)
             script.acquire("a", wait: .milliseconds(Int64(wait)))
-            #expect(script.news().isEmpty)
+            #expect(script.takeAnswers().isEmpty)
         }
     }
 
@@ -369,9 +369,9 @@ struct LoadTests {
             crowd(granting: 1, script)
             script.pause(for: .seconds(3))
             script.reply(0..<answersAfter, .granted)
-            _ = script.news()
+            _ = script.takeAnswers()
             script.acquire("a")
-            #expect(script.news().isEmpty)
+            #expect(script.takeAnswers().isEmpty)
         }
     }
 
@@ -382,9 +382,9 @@ struct LoadTests {
             script.acquire("a", wait: .seconds(60))
             let hurried = script.acquire("a")
             script.advance(by: .milliseconds(399))
-            _ = script.news()
+            _ = script.takeAnswers()
             script.advance(by: .milliseconds(1))
-            #expect(script.news().map { if case .refused(hurried, _) = $0 { true } else { false } } == [true])
+            #expect(script.takeAnswers().map { if case .refused(hurried, _) = $0 { true } else { false } } == [true])
         }
     }
 
@@ -397,7 +397,9 @@ struct LoadTests {
             let lock = hold("a", ttl: 1, autoRenew: true, script)
             script.acquire("b")
             script.advance(by: .milliseconds(900))
-            guard case .lost(lock, let loss)? = script.news().first else { return script.complain("nothing is lost") }
+            guard case .lost(lock, let loss)? = script.takeAnswers().first else {
+                return script.complain("nothing is lost")
+            }
             #expect(loss.votes == [.failed(.overloaded)])
             #expect(overloads(script) == 1)
         }
@@ -445,11 +447,11 @@ struct LoadTests {
             script.advance(by: .milliseconds(99))
             script.serve(0)
             let grant = Grant(validUntil: start + .milliseconds(9_898), attempts: 1, votes: [.granted])
-            #expect(script.news() == [.granted(lock, grant)])
+            #expect(script.takeAnswers() == [.granted(lock, grant)])
         }
     }
 
-    @Test("A late write gives no time to commands that were written before")
+    @Test("A delayed write does not extend the timeout of earlier commands")
     func earlierWrite() {
         play(nodes: 1) { script in
             script.acquire("a")
@@ -470,10 +472,10 @@ struct LoadTests {
             let receivedUntil = script.now + .milliseconds(99)
             script.pause(for: .seconds(3))
             script.handle(.timer(receivedUntil: receivedUntil))
-            #expect(script.news().isEmpty)
+            #expect(script.takeAnswers().isEmpty)
             #expect(script.isUp(0))
             script.handle(.timer(receivedUntil: receivedUntil + .milliseconds(1)))
-            #expect(script.news().count == 1)
+            #expect(script.takeAnswers().count == 1)
         }
     }
 

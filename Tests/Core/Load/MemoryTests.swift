@@ -28,7 +28,7 @@ struct MemoryTests {
         }
     }
 
-    @Test("A request that is alone with its resource needs no contention")
+    @Test("An uncontended request allocates no contention state")
     func alone() {
         play(nodes: 1) { script in
             let lock = script.hold()

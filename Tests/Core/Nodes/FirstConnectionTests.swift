@@ -14,9 +14,9 @@ struct FirstConnectionTests {
             script.advance(by: .milliseconds(900))
             script.connected(0)
             script.advance(by: .milliseconds(100) - Nanoseconds(1))
-            #expect(script.news().isEmpty)
+            #expect(script.takeAnswers().isEmpty)
             if answers { script.serve(0) } else { script.advance(by: Nanoseconds(1)) }
-            switch script.news().first {
+            switch script.takeAnswers().first {
             case .granted(lock, let grant) where answers:
                 #expect(grant.validUntil < script.now + .seconds(9), "the validity counts from before the connection")
                 script.release(lock)
@@ -32,9 +32,9 @@ struct FirstConnectionTests {
         play(nodes: 1, connected: false) { script in
             script.acquire()
             script.advance(by: .seconds(1) - Nanoseconds(1))
-            #expect(script.news().isEmpty)
+            #expect(script.takeAnswers().isEmpty)
             script.advance(by: Nanoseconds(1))
-            #expect(script.news().count == 1 && script.dials(0) == 2)
+            #expect(script.takeAnswers().count == 1 && script.dials(0) == 2)
             #expect(script.refusal(of: script.acquire())?.reason == .unavailable)
         }
     }
@@ -48,7 +48,7 @@ struct FirstConnectionTests {
             script.advance(by: .milliseconds(900))
             script.connected(0)
             for _ in locks { script.serve(0) }
-            #expect(script.news().count { if case .granted = $0 { true } else { false } } == 2)
+            #expect(script.takeAnswers().count { if case .granted = $0 { true } else { false } } == 2)
         }
     }
 }

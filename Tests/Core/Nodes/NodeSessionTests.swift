@@ -130,7 +130,7 @@ struct ConnectionTests {
                 while !script.isBeingListenedTo(0) { script.advance(to: script.nextDeadline) }
                 ends.append(script.now - start)
                 script.listening(0)
-                script.deafen(0)
+                script.dropSubscriber(0)
                 if !script.unanswered(0).isEmpty { script.refuse(0, for: 60_000) }
             }
             // Seven pauses, each at least half of 10, 20, 40 … ms.
@@ -169,10 +169,10 @@ struct ConnectionTests {
             script.handle(.answers(node: 0, old, [.granted]))
             script.handle(.disconnected(node: 0, old, reason: "late"))
             script.handle(.connected(node: 0, old, .server(NodeFacts())))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             #expect(script.isUp(0))
             script.reply(0, .granted)
-            guard case .granted(lock, _) = script.news().last else {
+            guard case .granted(lock, _) = script.takeAnswers().last else {
                 Issue.record("not granted")
                 return
             }
@@ -184,7 +184,7 @@ struct ConnectionTests {
         try play(nodes: 1, connected: false) { script in
             script.acquire()
             script.handle(.answers(node: 0, try #require(script.connection(0)), [.granted]))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
         }
     }
 
@@ -206,14 +206,14 @@ struct ConnectionTests {
         try play(nodes: 1) { script in
             let locks = [script.acquire("one"), script.acquire("two", attempts: 1), script.acquire("three")]
             script.reply(0, together: [.granted, .refused()])
-            let news = script.news()
+            let news = script.takeAnswers()
             try #require(news.count == 2)
             guard case .granted(locks[0], _) = news[0], case .refused(locks[1], _) = news[1] else {
                 Issue.record("\(news)")
                 return
             }
             script.reply(0, .granted)
-            guard case .granted(locks[2], _) = script.news().first else {
+            guard case .granted(locks[2], _) = script.takeAnswers().first else {
                 Issue.record("not granted")
                 return
             }
@@ -225,7 +225,7 @@ struct ConnectionTests {
         try play(nodes: 1) { script in
             let lock = script.acquire()
             script.handle(.answers(node: 0, try #require(script.connection(0)), [.granted, .granted, .granted]))
-            guard case .granted(lock, _) = script.news().first else {
+            guard case .granted(lock, _) = script.takeAnswers().first else {
                 Issue.record("not granted")
                 return
             }
@@ -240,7 +240,9 @@ struct ConnectionTests {
             script.acquire()
             let refusal = Refusal(
                 reason: .unavailable, attempts: 1, votes: .counts((.failed(.unreachable("reset")), 5)))
-            guard case .refused(_, refusal)? = script.news().last else { return script.complain("another refusal") }
+            guard case .refused(_, refusal)? = script.takeAnswers().last else {
+                return script.complain("another refusal")
+            }
         }
     }
 
@@ -252,7 +254,7 @@ struct ConnectionTests {
             let caller = script.extend(lock)
             let refusal = ExtensionRefusal(
                 reason: .notExtended, votes: .counts((.failed(.unreachable("reset")), 3)))
-            #expect(script.news() == [.notExtended(lock, refusal, [caller])])
+            #expect(script.takeAnswers() == [.notExtended(lock, refusal, [caller])])
         }
     }
 
@@ -265,7 +267,7 @@ struct ConnectionTests {
             let refusal = Refusal(
                 reason: .unavailable, attempts: 1, votes: .counts((.failed(.connectionLost("reset")), 2), (.pending, 1))
             )
-            #expect(script.news() == [.refused(lock, refusal)])
+            #expect(script.takeAnswers() == [.refused(lock, refusal)])
         }
     }
 
@@ -290,7 +292,7 @@ struct ConnectionTests {
         #expect(!isDue && !isDialled)
     }
 
-    @Test("The answer to an owed release is no vote")
+    @Test("The reply to a release that was deferred until a reconnect does not count toward the quorum")
     func owedRelease() {
         play { script in
             let lock = script.hold()
@@ -299,13 +301,13 @@ struct ConnectionTests {
             script.advance(by: .milliseconds(10))
             script.connected(0)
             script.reply(0..<2, .granted)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(2, .granted)
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
         }
     }
 
-    @Test("A command that is sent again gets the time of a late write back")
+    @Test("The timeout of a resent command starts when it is actually written")
     func lateResend() {
         play(nodes: 1) { script in
             script.extend(script.hold())
@@ -318,7 +320,7 @@ struct ConnectionTests {
         }
     }
 
-    @Test("A late write does not end the silence of a node that has older commands")
+    @Test("A delayed write does not reset the silence timeout of a node with older pending commands")
     func silentBesideLateWrite() {
         play(nodes: 1) { script in
             script.acquire()
@@ -407,7 +409,7 @@ struct OutageTests {
             script.disconnect(0, "no route")
             let lock = script.acquire()
             let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.unreachable("no route"))])
-            #expect(script.news() == [.refused(lock, refusal)])
+            #expect(script.takeAnswers() == [.refused(lock, refusal)])
             #expect(told(script) == ["refused"])
         }
     }
@@ -428,10 +430,10 @@ struct QueuedCommandTests {
             #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000))])
             // The command is sent only now, but the node timeout and the validity still count from the start.
             script.advance(by: .milliseconds(49))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(0, .granted)
             let grant = Grant(validUntil: start + .milliseconds(9_898), attempts: 1, votes: [.granted])
-            #expect(script.news() == [.granted(lock, grant)])
+            #expect(script.takeAnswers() == [.granted(lock, grant)])
         }
     }
 
@@ -457,7 +459,7 @@ struct QueuedCommandTests {
             script.disconnect(0, "connection refused")
             let refusal = Refusal(
                 reason: .unavailable, attempts: 1, votes: [.failed(.unreachable("connection refused"))])
-            #expect(script.news() == [.refused(lock, refusal)])
+            #expect(script.takeAnswers() == [.refused(lock, refusal)])
         }
     }
 
@@ -534,7 +536,7 @@ struct QueuedCommandTests {
         }
     }
 
-    @Test("The take of an earlier attempt, or of a cancelled request, is not wanted any more")
+    @Test("The acquire command of an earlier attempt, or of a cancelled request, is obsolete")
     func cancelledTake() {
         play(nodes: 1, connected: false) { script in
             let lock = script.acquire()
@@ -560,7 +562,7 @@ struct StalledNodeTests {
             script.reply(0...1, .granted)
             #expect(script.sent(2).count == 1)
             let votes: [Vote] = [.granted, .granted, .failed(.stalled)]
-            guard case .granted(second, let grant) = script.news().last else {
+            guard case .granted(second, let grant) = script.takeAnswers().last else {
                 Issue.record("not granted")
                 return
             }
@@ -760,7 +762,7 @@ struct OwedReleaseTests {
             let lock = script.hold()
             script.release(lock)
             script.advance(by: .milliseconds(100))
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
             script.disconnect(0)
             script.advance(by: .milliseconds(10))
             script.connected(0)
@@ -774,7 +776,7 @@ struct OwedReleaseTests {
             let lock = script.acquire()
             let ownerID = script.sent(0)[0].ownerID
             for node in 0..<3 { script.disconnect(node) }
-            guard case .refused(lock, _) = script.news().last else {
+            guard case .refused(lock, _) = script.takeAnswers().last else {
                 Issue.record("not refused")
                 return
             }
@@ -827,7 +829,7 @@ struct OwedReleaseTests {
         }
     }
 
-    @Test("A node that gets a new release has its tries again", arguments: [false, true])
+    @Test("A new release resets the retry limit for a node's undelivered releases", arguments: [false, true])
     func newTries(getsRelease: Bool) {
         play(nodes: 1, { $0.unpipelined = NodeSet(0) }) { script in
             let (first, second) = (script.acquire("a"), script.acquire("b"))
@@ -859,9 +861,9 @@ struct UnknownScriptTests {
             script.reply(0, unknown)
             command.scriptMode = .source
             #expect(script.unanswered(0) == [command])
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(0, .granted)
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
         }
     }
 
@@ -874,7 +876,7 @@ struct UnknownScriptTests {
             script.reply(0, unknown)
             let refusal = ExtensionRefusal(
                 reason: .notExtended, votes: [.error("NOSCRIPT No matching script. Please use EVAL.")])
-            #expect(script.news() == [.notExtended(lock, refusal, [caller])])
+            #expect(script.takeAnswers() == [.notExtended(lock, refusal, [caller])])
             #expect(script.unanswered(0) == [])
         }
     }
@@ -887,9 +889,9 @@ struct UnknownScriptTests {
             script.advance(by: .milliseconds(90))
             script.reply(0, unknown)
             script.advance(by: .milliseconds(99))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.advance(by: .milliseconds(1))
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
         }
     }
 
@@ -899,7 +901,7 @@ struct UnknownScriptTests {
             let lock = script.hold()
             script.release(lock)
             script.advance(by: .milliseconds(150))
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
             script.reply(0, unknown)
             #expect(script.unanswered(0).map(\.scriptMode) == [.source])
             script.advance(by: .milliseconds(150))
@@ -914,7 +916,7 @@ struct UnknownScriptTests {
             script.release(lock)
             script.reply(0, .error("ERR NOSCRIPT"))
             #expect(script.unanswered(0) == [])
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
         }
     }
 
@@ -927,7 +929,7 @@ struct UnknownScriptTests {
             script.reply(0, unknown)
             script.reply(0, unknown)
             let votes: [Vote] = [.error("NOSCRIPT No matching script. Please use EVAL.")]
-            #expect(script.news() == [.refused(lock, Refusal(reason: .unavailable, attempts: 1, votes: votes))])
+            #expect(script.takeAnswers() == [.refused(lock, Refusal(reason: .unavailable, attempts: 1, votes: votes))])
         }
     }
 }

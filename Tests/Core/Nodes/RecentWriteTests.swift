@@ -31,7 +31,7 @@ struct RecentWriteTests {
     }
 
     @Test(
-        "A shutdown waits for the failover that a missing replica announces, for 3 s at most", arguments: [false, true])
+        "If a replica is missing, a shutdown waits up to 3 s for a possible failover", arguments: [false, true])
     func lingers(failsOver: Bool) {
         play { script, lock in
             script[server: 0].followingReplicas = nil
@@ -46,7 +46,7 @@ struct RecentWriteTests {
         }
     }
 
-    @Test("If the replica follows, a shutdown takes one more round trip")
+    @Test("If the replica is still connected, a shutdown does not wait for a failover")
     func prompt() {
         play { script, lock in
             script.release(lock)

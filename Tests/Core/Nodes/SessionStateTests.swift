@@ -36,7 +36,7 @@ struct SessionStateTests {
 
     // MARK: Slow answers
 
-    @Test("After the first dial, the sample and each queued command get a whole node timeout")
+    @Test("After the first connect, the clock reading and each queued command get a full node timeout")
     mutating func deadlinesAfterDial() {
         parameters.watchesClocks = true
         var session = NodeSession()
@@ -56,7 +56,7 @@ struct SessionStateTests {
         #expect(session.inFlight.limit.size == (delay < 25 ? 3 : 2))
     }
 
-    @Test("A slow reading of a clock is fresh from its answer, and counts as made half-way")
+    @Test("A slow clock reading ages from its reply, and its offset uses the round trip's midpoint")
     func slowReading() {
         var session = connected()
         var batch = Batch(context: at(80))
@@ -66,7 +66,7 @@ struct SessionStateTests {
 
     // MARK: The session
 
-    @Test("A new connection begins with the least in-flight limit")
+    @Test("A new connection begins with the minimum in-flight limit")
     func inFlightLimitOfNewConnection() {
         var session = connected()
         _ = session.submit(entry())
@@ -87,7 +87,7 @@ struct SessionStateTests {
         #expect(session.releasesWithSource.map(\.verb) == [.release()])
     }
 
-    @Test("A node gets no question while it is away, stalled or full, or while no lease is held")
+    @Test("A node is not probed while it is unreachable, stalled or overloaded, or while no lease is held")
     mutating func noQuestions() {
         (parameters.watchesClocks, parameters.quarantines) = (true, true)
         let policy = Policy(parameters)
@@ -105,7 +105,8 @@ struct SessionStateTests {
 
     // MARK: The clock
 
-    @Test("A clock may gain its allowance also within a millisecond", arguments: [0, 1] as [Int64])
+    @Test(
+        "The drift allowance is exact for clock readings less than a millisecond apart", arguments: [0, 1] as [Int64])
     func allowance(excess: Int64) {
         var watch = ClockWatch()
         let now = instant(0) + .microseconds(500)
@@ -115,7 +116,7 @@ struct SessionStateTests {
         #expect((jump != nil) == (excess > 0))
     }
 
-    @Test("Only a watched clock is found to gain", arguments: [false, true])
+    @Test("Clock gains are detected only if the clock watch is on", arguments: [false, true])
     mutating func watched(isWatched: Bool) {
         parameters.watchesClocks = isWatched
         var trust = NodeTrust(node: 0)
@@ -125,7 +126,7 @@ struct SessionStateTests {
         #expect(gain == (isWatched ? .seconds(9) : nil))
     }
 
-    @Test("A stalled node is not asked what it is", arguments: [false, true])
+    @Test("A stalled node is sent no identity probe", arguments: [false, true])
     mutating func noProbeWhileStalled(isStalled: Bool) {
         parameters.quarantines = true
         var session = connected()

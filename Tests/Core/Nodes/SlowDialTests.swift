@@ -34,7 +34,7 @@ struct SlowDialTests {
         }
     }
 
-    @Test("A connection confirms its server from the end of the name lookup", arguments: [0, 5] as [Int64])
+    @Test("A new connection's identity check is dated from the end of the DNS lookup", arguments: [0, 5] as [Int64])
     func lookupTime(seconds: Int64) {
         play { script in
             script.advance(by: .seconds(5))
@@ -45,7 +45,9 @@ struct SlowDialTests {
         }
     }
 
-    @Test("A request without a wait survives a first dial, or a confirmation, of 5 s", arguments: [false, true])
+    @Test(
+        "A request without a wait survives a 5 s delay in the first connection or in a failover check",
+        arguments: [false, true])
     func request(isConfirmation: Bool) {
         play { script in
             if isConfirmation { script.run(for: .seconds(30)) }
@@ -54,7 +56,7 @@ struct SlowDialTests {
                 script.serve(0)
                 script.advance(by: .milliseconds(50))
             }
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             let handshake = handshake(script, lookupTime: .seconds(5))
             if isConfirmation { script.answerConfirmation(0, handshake) } else { script.connected(0, handshake) }
             script.run(for: .seconds(1))

@@ -101,7 +101,7 @@ final class Script {
     /// The leaders that were told to step down.
     private(set) var steppingDown: [LockID] = []
     /// The ends of validity of leases in doubt.
-    private(set) var doubts: [Instant] = []
+    private(set) var unconfirmedLeases: [Instant] = []
     /// How far the client's wall clock is ahead of its boot clock; nil if the shell does not read it.
     var wallLead: Nanoseconds?
     /// Whether several requests may listen to one channel.
@@ -173,7 +173,7 @@ extension Script {
         let lock = acquire(ttl: ttl, autoRenew: autoRenew, maximumHold: maximumHold)
         for node in nodes.indices { reply(node, .granted) }
         if accounts[lock]!.validUntil == nil { complain("the lock was not granted") }
-        _ = news()
+        _ = takeAnswers()
         return lock
     }
 
@@ -228,7 +228,7 @@ extension Script {
     }
 
     /// What callers were told since the previous call.
-    func news() -> [Told] {
+    func takeAnswers() -> [Told] {
         defer { newsRead = told.count }
         return Array(told[newsRead...])
     }
@@ -281,7 +281,7 @@ extension Script {
     }
 
     /// The subscription connection ends.
-    func deafen(_ node: Int) {
+    func dropSubscriber(_ node: Int) {
         guard let listener = nodes[node].listener else { return complain("node \(node) has no listener") }
         forgetListener(node)
         handle(.disconnected(node: node, listener, reason: "reset"))
@@ -720,7 +720,7 @@ extension Script {
             }
             answered(callers, lock)
         case .validityReduced(let lock, let validUntil):
-            doubts.append(validUntil)
+            unconfirmedLeases.append(validUntil)
             if accounts[lock]!.isOver { complain("a doubt about no lease") }
             if validUntil > now { accounts[lock]!.validUntil = validUntil }
         case .atRisk(let lock, let report):

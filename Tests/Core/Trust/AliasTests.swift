@@ -32,16 +32,17 @@ struct AliasTests {
         script.connected(node, handshake)
     }
 
-    @Test("the second name of a server is not asked, and its vote refers to the first name")
+    @Test("an alias of a server is sent no acquire, and its vote refers to the first name")
     func secondName() {
         Self.play { script in
             let lock = script.acquire(attempts: 1)
             script.reply(0, .granted)
             #expect(script.sent(1).isEmpty)
-            #expect(script.news() == [], "the server has one vote, and a quorum is two")
+            #expect(script.takeAnswers() == [], "the server has one vote, and a quorum is two")
             script.reply(2, .refused())
             let votes: [Vote] = [.granted, .failed(.sameServer(as: 0)), .heldByAnother]
-            #expect(script.news() == [.refused(lock, Refusal(reason: .heldByAnother, attempts: 1, votes: votes))])
+            #expect(
+                script.takeAnswers() == [.refused(lock, Refusal(reason: .heldByAnother, attempts: 1, votes: votes))])
             #expect(Self.pairs(script) == [[1, 0]])
         }
     }
@@ -51,14 +52,16 @@ struct AliasTests {
         Self.play(aliases: false) { script in
             for node in 0..<3 { script.connected(node, Self.server("a")) }
             let lock = script.acquire()
-            guard case .refused(lock, let refusal) = script.news().first else { return script.complain("not refused") }
+            guard case .refused(lock, let refusal) = script.takeAnswers().first else {
+                return script.complain("not refused")
+            }
             #expect(refusal.reason == .unavailable)
             #expect(refusal.votes[1...] == [.failed(.sameServer(as: 0)), .failed(.sameServer(as: 0))])
             #expect(Self.pairs(script) == [[1, 0], [2, 0]])
         }
     }
 
-    @Test("an acquire that waits for the connection is not sent to a second name")
+    @Test("an acquire that waits for the connection is not sent to an alias")
     func queued() {
         Self.play(aliases: false) { script in
             let lock = script.acquire(attempts: 1)
@@ -69,31 +72,32 @@ struct AliasTests {
             script.reply(1, .granted)
             script.reply(2, .refused())
             let votes: [Vote] = [.failed(.sameServer(as: 1)), .granted, .heldByAnother]
-            #expect(script.news() == [.refused(lock, Refusal(reason: .heldByAnother, attempts: 1, votes: votes))])
+            #expect(
+                script.takeAnswers() == [.refused(lock, Refusal(reason: .heldByAnother, attempts: 1, votes: votes))])
         }
     }
 
-    @Test("a second name cannot confirm an extension, a repair or a release")
+    @Test("an alias of a server cannot confirm an extension, a repair or a release")
     func laterVotes() {
         Self.play { script in
             let lock = script.acquire()
             script.reply(0, .granted)
             script.reply(2, .granted)
-            _ = script.news()
+            _ = script.takeAnswers()
             script.extend(lock)
             script.reply(0, .granted)
-            #expect(script.news() == [], "the server counts once")
+            #expect(script.takeAnswers() == [], "the server counts once")
             script.reply(2, .missing)
-            guard case .notExtended(lock, let refusal, _)? = script.news().first else {
+            guard case .notExtended(lock, let refusal, _)? = script.takeAnswers().first else {
                 return script.complain("extended on one server")
             }
             #expect(refusal.votes == [.granted, .failed(.sameServer(as: 0)), .missing])
             script.advance(by: .seconds(5))
             script.release(lock)
             script.reply(0, .granted)
-            #expect(script.news() == [], "two servers are to confirm it")
+            #expect(script.takeAnswers() == [], "two servers are to confirm it")
             script.reply(2, .missing)
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
             #expect(script.sent(1).isEmpty)
         }
     }
@@ -107,9 +111,9 @@ struct AliasTests {
             script.release(lock)
             script.reply(0, .granted)
             script.reply(1, .missing)
-            #expect(script.news() == [], "two servers are to confirm it")
+            #expect(script.takeAnswers() == [], "two servers are to confirm it")
             script.reply(2, .granted)
-            #expect(script.news() == [.released(lock)])
+            #expect(script.takeAnswers() == [.released(lock)])
         }
     }
 
@@ -121,13 +125,13 @@ struct AliasTests {
             script.reply(2, .tooLow(6_000))
             script.reply(0, .granted)
             #expect(script.sent(1).isEmpty)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(2, .refused(milliseconds: 1))
-            guard case .refused = script.news().last else { return script.complain("granted on one server") }
+            guard case .refused = script.takeAnswers().last else { return script.complain("granted on one server") }
         }
     }
 
-    @Test("a second name gets no subscription connection")
+    @Test("an alias of a server gets no subscription connection")
     func listener() {
         Self.play { script in
             script.acquire(wait: .seconds(1))
@@ -156,7 +160,7 @@ struct AliasTests {
         }
     }
 
-    @Test("the vote moves to a second name after the first has been away for the recovery time")
+    @Test("an alias gets the vote after the first name has been unreachable for the recovery time")
     func firstAway() {
         Self.play { script in
             script.disconnect(0, "no such host")
@@ -186,7 +190,7 @@ struct AliasTests {
         }
     }
 
-    @Test("if the first name is away, only one of several second names gets the vote")
+    @Test("if the first name is unreachable, only one of several aliases gets the vote")
     func oneSuccessor() {
         Self.play(nodes: 5, aliases: false) { script in
             for node in 0..<5 { script.connected(node, Self.server(node < 3 ? "a" : "\(node)")) }
@@ -199,7 +203,7 @@ struct AliasTests {
         }
     }
 
-    @Test("a second name that now leads to another server votes after the recovery time")
+    @Test("an alias that now points to another server votes after the recovery time")
     func ownServer() {
         Self.play { script in
             Self.reconnect(script, 1, Self.server("b"))
@@ -226,7 +230,7 @@ struct AliasTests {
         #expect(names.shared(with: other, at: now + Self.recovery) == nil)
     }
 
-    @Test("two nodes that shared several servers are names of one until the last of these is forgotten")
+    @Test("two nodes that shared several servers are aliases until the last of those is forgotten")
     func severalShared() {
         var names = ServerNames()
         let start = Instant(nanoseconds: 0)
@@ -246,7 +250,7 @@ struct AliasTests {
         }
     }
 
-    @Test("the vote moves on to a third name, if the second leads to another server too")
+    @Test("the vote moves to a server's third name if the first two now point to other servers")
     func thirdName() {
         Self.play(aliases: false) { script in
             for node in 0..<3 { script.connected(node, Self.server("a")) }
@@ -260,7 +264,7 @@ struct AliasTests {
         }
     }
 
-    @Test("without a quarantine too, a second name has no vote while keys of the first may exist")
+    @Test("even with the quarantine off, an alias has no vote while keys of the first name may exist")
     func withoutQuarantine() {
         RedlockCoreTests.play(connected: false) { script in
             script.connected(0, Self.server("a"))
@@ -271,7 +275,7 @@ struct AliasTests {
         }
     }
 
-    @Test("A name that leads to another server now keeps the vote of the first for the recovery time")
+    @Test("If the first name moves to another server, its alias stays without a vote for the recovery time")
     func remembersForRecovery() {
         let parameters = Parameters(nodes: 2)
         var batch = Batch(context: Context(now: Instant(nanoseconds: 0), policy: Policy(parameters)))

@@ -46,7 +46,7 @@ struct ClockCorrectionTests {
     }
 
     @Test(
-        "An auto-renewed lease needs no extra renewal for a gain within its drift, and no lease for a step back",
+        "No extra renewal follows a backward step, or a gain within the drift of an auto-renewed lease",
         arguments: [(302, true, 0), (303, true, 1), (3, false, 1), (-5_000, false, 0)] as [(Int64, Bool, Int)])
     func withinDrift(milliseconds: Int64, autoRenew: Bool, expected: Int) {
         play { script in
@@ -103,7 +103,9 @@ struct ClockCorrectionTests {
         }
     }
 
-    @Test("An open attempt loses a node's grant by a jump, but not by a correction", arguments: [1, 30] as [Int64])
+    @Test(
+        "A large clock jump discards a node's grant to a pending attempt, but a small correction does not",
+        arguments: [1, 30] as [Int64])
     func withdrawnGrant(seconds: Int64) {
         play(nodes: 3, { $0.nodeTimeout = .seconds(2) }) { script in
             hold(script)
@@ -118,7 +120,7 @@ struct ClockCorrectionTests {
         }
     }
 
-    @Test("A grant with a higher number is taken back too, so no number is raised")
+    @Test("A clock jump also discards a grant with a higher fencing counter, so the token is not raised")
     func withdrawnNumber() {
         play(nodes: 5, { $0.nodeTimeout = .seconds(2) }) { script in
             hold(script)

@@ -20,13 +20,13 @@ struct ClockWatchTests {
     private static func hold(_ script: Script, ttl: Nanoseconds = .seconds(10)) -> LockID {
         let lock = script.acquire(ttl: ttl)
         settle(script)
-        _ = script.news()
+        _ = script.takeAnswers()
         return lock
     }
 
     // MARK: When clocks are read
 
-    @Test("The guess of a clock begins in the middle of a sample, and moves only as far as a later sample demands")
+    @Test("The clock offset estimate starts at the round trip's midpoint, and moves only as samples require")
     func estimate() {
         var watch = ClockWatch()
         func offset(_ wall: Int64, from start: Int64, to end: Int64) -> Int64? {
@@ -177,7 +177,7 @@ struct ClockWatchTests {
         #expect((2...8).contains(noticed))
     }
 
-    @Test("Each gain is found once, small gains add up, and a clock that is put right after a step back gains")
+    @Test("Each clock gain is detected once, small gains add up, and undoing a backward step is a gain")
     func gains() {
         var watch = ClockWatch()
         let now = Instant(nanoseconds: 0)

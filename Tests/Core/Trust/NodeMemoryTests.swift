@@ -26,7 +26,7 @@ struct NodeMemoryTests {
         NodeRecord(incarnation: server, id: 1, cause: .firstUse, noticedAt: .seconds(1_000) - age).description
     }
 
-    @Test("The mark of a restore counts, even if the client has just noticed the loss by itself")
+    @Test("A restore marker is recognised even if the client has just detected the data loss itself")
     func markAfterLoss() {
         var memory = NodeMemory()
         show("a", record: record(of: "a", age: .seconds(100)), to: &memory)

@@ -47,7 +47,7 @@ final class NodeTrustTests {
         return trust.vote(for: answer, to: content, sentAt: now, at: Context(now: now, policy: policy))
     }
 
-    @Test("A server that stays the same has lost nothing, also if it stops showing its record")
+    @Test("An unchanged server is not quarantined, even if its node record becomes unreadable")
     func unchanged() {
         show("a", record: record(of: "a"), isHandshake: true)
         for isHandshake in [false, true] { show("a", record: nil, isHandshake: isHandshake) { $0.clock = nil } }
@@ -117,7 +117,7 @@ final class NodeTrustTests {
         #expect(grantsCountFrom == now + .seconds(36))
     }
 
-    @Test("A second address of a server counts for nothing")
+    @Test("Neither grants nor releases count on a second address of the same server")
     func alias() {
         trust.alias = Alias(first: 0, until: .distantFuture)
         #expect(grantsCountFrom == .distantFuture)
@@ -125,7 +125,7 @@ final class NodeTrustTests {
     }
 
     @Test(
-        "The readings of a clock are dropped only if a quarantine covers the change of the machine",
+        "Clock readings are reset only if the server has changed and the quarantine is on",
         arguments: ["a", "b"], [false, true])
     func clock(server: String, quarantines: Bool) {
         parameters.quarantines = quarantines
@@ -143,7 +143,7 @@ final class NodeTrustTests {
     }
 
     @Test(
-        "A new connection confirms a server for 2.5 s, and so does a probe that finds all its replicas",
+        "A server's identity is trusted for 2.5 s after connecting, or after a probe finds all replicas",
         arguments: [0, 2])
     func confirmation(replicas: Int) {
         func isCovered(after milliseconds: Int64) -> Bool {

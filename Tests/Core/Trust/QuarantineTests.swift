@@ -42,7 +42,7 @@ struct QuarantineTests {
     // MARK: How long it lasts
 
     @Test(
-        "Its length depends on who asks and on what the server shows, and later processes share it",
+        "The quarantine's length depends on workload and server state, and later clients see the same end",
         arguments: [
             (Script.Server(name: "new"), 3, 3), (Script.Server(name: nil), 3, 3),
             (Script.Server(name: "restarted", record: "a 1 empty 0"), 3, 36),
@@ -72,7 +72,7 @@ struct QuarantineTests {
     }
 
     @Test(
-        "A job whose client knew the server waits for 36 s, also if a new process has taken it for new",
+        "A job waits 36 s if its client knew the old server, even if another client marked the node as new",
         arguments: [false, true])
     func knownServer(isRecorded: Bool) {
         Self.play { script in
@@ -129,7 +129,7 @@ struct QuarantineTests {
 
     // MARK: What a client sees happen
 
-    @Test("A reconnect to the same data begins none", arguments: ["a", nil])
+    @Test("Reconnecting to a server with the same data starts no quarantine", arguments: ["a", nil])
     func reconnect(name: String?) {
         Self.play { script in
             script[server: 0].name = name
@@ -140,7 +140,7 @@ struct QuarantineTests {
         }
     }
 
-    @Test("A server that shows neither its name nor its record has one after each reconnect")
+    @Test("A server that hides its run ID and node record is quarantined after each reconnect")
     func blind() {
         Self.play { script in
             var facts = NodeFacts()
@@ -156,7 +156,7 @@ struct QuarantineTests {
         }
     }
 
-    @Test("An old record is not believed if the client has used another server since")
+    @Test("An old node record does not prevent a quarantine if the client has used another server since")
     func otherServer() {
         Self.play { script in
             script.run(for: .seconds(30))
@@ -177,7 +177,7 @@ struct QuarantineTests {
         }
     }
 
-    @Test("Of two clients that write a record at once, the loser takes that of the winner")
+    @Test("If two clients race to write the node record, the loser adopts the winner's record")
     func race() {
         Self.play { script in
             script[server: 0].isPromoted = true
@@ -217,7 +217,9 @@ struct QuarantineTests {
         }
     }
 
-    @Test("A node that gives no locks is reported once, not asked, and dialled again", arguments: [false, true])
+    @Test(
+        "A replica or unusable node is reported once, is sent no commands, and is dialled again",
+        arguments: [false, true])
     func unfit(isReplica: Bool) {
         let reason = isReplica ? Handshake.replica : "it has no table"
         Self.play { script in
@@ -227,7 +229,7 @@ struct QuarantineTests {
                 script.connected(0, isReplica ? .server(NodeFacts("a", isReplica: true)) : .unfit(reason))
             }
             let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.unreachable(reason))])
-            #expect(script.news() == [.refused(lock, refusal)] && script.sent(0).isEmpty)
+            #expect(script.takeAnswers() == [.refused(lock, refusal)] && script.sent(0).isEmpty)
             #expect(script.reports.count { if case .disconnected(0, reason, _) = $0 { true } else { false } } == 1)
         }
     }
@@ -265,7 +267,7 @@ struct QuarantineTests {
     }
 
     @Test(
-        "A record is read only if it is whole",
+        "An incomplete or malformed node record is rejected",
         arguments: ["", "a 1 empty", "a x empty 0", "a 1 empty 0 0", "a 1 other 0", "a 1 empty soon"])
     func badRecord(text: String) { #expect(NodeRecord(text) == nil) }
 }

@@ -31,7 +31,7 @@ struct HolderLookupTests {
             let lock = script.acquire(wait: .milliseconds(wait), workload: workload)
             if wait > 0 {
                 script.run(for: .milliseconds(wait - 1))
-                #expect(script.news() == [])
+                #expect(script.takeAnswers() == [])
             }
             script.run(for: .milliseconds(1))
             #expect(script.refusal(of: lock)?.reason == .heldByAnother)
@@ -71,7 +71,7 @@ struct HolderLookupTests {
     }
 
     @Test(
-        "Only holders that would keep the request out count",
+        "A request is refused only if the current holders conflict with its lock mode",
         arguments: [
             (.exclusive, .share, 1, true), (.shared, .whole, 1, true), (.shared, .share, 9, false),
             (.shared, .permit(of: 2), 1, true), (.permit(0, of: 2), .whole, 1, true),

@@ -32,7 +32,7 @@ struct InterruptionTests {
             script[server: 0] = Script.Server(name: "next")
             script.run(for: .seconds(2))
             let inQuarantine = script.acquire("c")
-            #expect(script.news().isEmpty)
+            #expect(script.takeAnswers().isEmpty)
             script.run(for: .seconds(2))
             #expect([inFlight, meanwhile, inQuarantine].allSatisfy(script.wasGranted))
         }
@@ -72,7 +72,9 @@ struct InterruptionTests {
         }
     }
 
-    @Test("The wait for a holder is as long after a quarantine as it was before", arguments: [0, 1_000] as [Int64])
+    @Test(
+        "Time spent waiting for a quarantine does not count against a request's wait limit",
+        arguments: [0, 1_000] as [Int64])
     func waitStandsStill(milliseconds: Int64) {
         play { script in
             let first = script.acquire()
@@ -85,7 +87,7 @@ struct InterruptionTests {
         }
     }
 
-    @Test("A server that restarts again and again keeps a request for one reconnect and one quarantine at most")
+    @Test("A server in a restart loop delays a request by one reconnect and one quarantine at most")
     func limit() {
         play { script in
             let lock = script.acquire()
@@ -97,7 +99,7 @@ struct InterruptionTests {
         }
     }
 
-    @Test("So does a server that answers each attempt just too late")
+    @Test("A request fails in bounded time if the server answers every attempt just too late")
     func slowServer() {
         play { script in
             let lock = script.acquire()
@@ -110,7 +112,7 @@ struct InterruptionTests {
         }
     }
 
-    @Test("Cancellation ends the wait, and the client has a quorum meanwhile")
+    @Test("A request can be cancelled during a quarantine, and health reports a quorum meanwhile")
     func cancellation() {
         play { script in
             script.replace(0)

@@ -15,7 +15,7 @@ struct OneContenderTests {
         for node in 0..<script.nodeCount { script.serve(node) }
     }
 
-    @Test("The list of watched resources stays right when its first watch ends")
+    @Test("After the first waiter is cancelled, a reconnect resubscribes to the other resources only")
     func watchedList() {
         play(nodes: 1) { script in
             let locks = ["a", "b", "c"].map { name in
@@ -30,14 +30,14 @@ struct OneContenderTests {
                 script.listening(0)
                 script.advance(by: .milliseconds(50))
             }
-            script.deafen(0)
+            script.dropSubscriber(0)
             while !script.isBeingListenedTo(0) { script.advance(by: .milliseconds(1)) }
             script.listening(0)
             #expect(script.subscriptions(0).sorted() == ["b", "c"])
         }
     }
 
-    @Test("The release of a lost lease leaves its successor in front")
+    @Test("Releasing a lost lease does not let a queued request overtake the new holder")
     func lateRelease() {
         play(nodes: 1) { script in
             let lost = script.hold()
@@ -56,7 +56,7 @@ struct OneContenderTests {
             for _ in 0..<100 { script.acquire(wait: .seconds(60)) }
             script.advance(by: .seconds(5))
             for node in 0..<3 { #expect(script.operations(node) == [.verb(.acquire(milliseconds: 10_000))]) }
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
         }
     }
 
@@ -118,12 +118,12 @@ struct OneContenderTests {
         play(nodes: 3) { script in
             script.acquire()
             script.reply(0...1, .granted)
-            _ = script.news()
+            _ = script.takeAnswers()
             let lock = script.acquire(wait: .zero)
             var refusal = Refusal(
                 reason: .heldByAnother, attempts: 0, votes: [.heldByAnother, .heldByAnother, .notAsked])
             refusal.ahead = .holder
-            #expect(script.news() == [.refused(lock, refusal)])
+            #expect(script.takeAnswers() == [.refused(lock, refusal)])
         }
     }
 
@@ -132,13 +132,13 @@ struct OneContenderTests {
         play(nodes: 1) { script in
             script.acquire(wait: .seconds(60))
             let lock = script.acquire(wait: .zero)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(0, .error("LOADING"))
             var refusal = Refusal(reason: .unavailable, attempts: 0, votes: [.error("LOADING")])
             refusal.ahead = .contender
-            #expect(script.news() == [.refused(lock, refusal)], "an outage is not called contention")
+            #expect(script.takeAnswers() == [.refused(lock, refusal)], "an outage is not called contention")
             let another = script.acquire(wait: .zero)
-            #expect(script.news() == [.refused(another, refusal)], "nor a moment later")
+            #expect(script.takeAnswers() == [.refused(another, refusal)], "nor a moment later")
         }
     }
 
@@ -163,11 +163,11 @@ struct OneContenderTests {
             var refusal = Refusal(reason: .heldByAnother, attempts: 0, votes: [.heldByAnother])
             refusal.ahead = .holder
             script.advance(to: start + .seconds(1) - Nanoseconds(1))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.advance(by: Nanoseconds(1))
-            #expect(script.news() == [.refused(short, refusal)])
+            #expect(script.takeAnswers() == [.refused(short, refusal)])
             script.advance(to: start + .seconds(3))
-            #expect(script.news() == [.refused(long, refusal)])
+            #expect(script.takeAnswers() == [.refused(long, refusal)])
             #expect(script.operations(0).count == 1)
         }
     }
@@ -207,7 +207,7 @@ struct OneContenderTests {
                 script.cancel(locks[5_000 + index])
                 script.cancel(locks[4_999 - index])
             }
-            #expect(script.news().count == 10_000)
+            #expect(script.takeAnswers().count == 10_000)
             #expect(script.engine.requests.locks.count == 0)
             for node in 0..<3 { #expect(script.asked[node] == 2) }
             script.advance(by: Limits.contentionLinger)

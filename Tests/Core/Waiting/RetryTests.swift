@@ -75,7 +75,7 @@ struct RetryTests {
             script.reply(0...1, .granted)
             let grant = Grant(
                 validUntil: start + .milliseconds(9_898), attempts: 2, votes: [.granted, .granted, .pending])
-            #expect(script.news() == [.granted(lock, grant)])
+            #expect(script.takeAnswers() == [.granted(lock, grant)])
         }
     }
 
@@ -109,11 +109,11 @@ struct RetryTests {
             script.reply(0, .granted)
             // Node 2 is slow: it grants the first attempt now, then releases it, then grants the second.
             script.reply(2, .granted)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(2, .granted)
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.reply(2, .granted)
-            guard case .granted(lock, _) = script.news().last else {
+            guard case .granted(lock, _) = script.takeAnswers().last else {
                 Issue.record("not granted")
                 return
             }
@@ -128,7 +128,7 @@ struct RetryTests {
             let deadline = script.now + .milliseconds(250)
             let lock = script.acquire(wait: .milliseconds(250))
             var starts = [script.now]
-            while script.news().isEmpty {
+            while script.takeAnswers().isEmpty {
                 script.reply(0, .error("OOM"))
                 script.reply(0, .missing)
                 guard let again = announced(script) else { break }
@@ -149,7 +149,7 @@ struct RetryTests {
             script.advance(by: .milliseconds(60))
             script.reply(0, .error("OOM"))
             let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.error("OOM")])
-            #expect(script.news() == [.refused(lock, refusal)])
+            #expect(script.takeAnswers() == [.refused(lock, refusal)])
         }
     }
 
@@ -159,7 +159,7 @@ struct RetryTests {
             let lock = script.acquire(wait: .zero)
             script.reply(0, .error("OOM"))
             let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.error("OOM")])
-            #expect(script.news() == [.refused(lock, refusal)])
+            #expect(script.takeAnswers() == [.refused(lock, refusal)])
         }
     }
 
@@ -170,12 +170,12 @@ struct RetryTests {
             for _ in 1...2 {
                 script.refuse(0)
                 script.reply(0, .missing)
-                #expect(script.news() == [])
+                #expect(script.takeAnswers() == [])
                 script.advance(to: try retry(script))
             }
             script.refuse(0)
             let refusal = Refusal(reason: .heldByAnother, attempts: 3, votes: [.heldByAnother])
-            #expect(script.news() == [.refused(lock, refusal)])
+            #expect(script.takeAnswers() == [.refused(lock, refusal)])
         }
     }
 
@@ -188,7 +188,7 @@ struct RetryTests {
             script.serve(0)
             script.advance(to: try retry(script))
             script.serve(0)
-            guard case .granted(lock, let grant) = script.news().last else {
+            guard case .granted(lock, let grant) = script.takeAnswers().last else {
                 Issue.record("not granted")
                 return
             }
@@ -201,12 +201,12 @@ struct RetryTests {
         play(nodes: 3, connected: false) { script in
             for node in 0..<3 { script.disconnect(node) }
             let lock = script.acquire(wait: .seconds(5))
-            #expect(script.news() == [])
+            #expect(script.takeAnswers() == [])
             script.advance(by: .milliseconds(10))
             for node in 0..<3 { script.connected(node) }
             script.advance(by: .milliseconds(190))
             script.reply(0...1, .granted)
-            guard case .granted(lock, _) = script.news().last else {
+            guard case .granted(lock, _) = script.takeAnswers().last else {
                 Issue.record("not granted")
                 return
             }
@@ -221,7 +221,7 @@ struct RetryTests {
             script.reply(0, .missing)
             script.advance(by: .milliseconds(200))
             script.reply(0, .granted)
-            guard case .granted(lock, _) = script.news().last else {
+            guard case .granted(lock, _) = script.takeAnswers().last else {
                 Issue.record("not granted")
                 return
             }

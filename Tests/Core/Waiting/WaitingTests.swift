@@ -61,7 +61,7 @@ struct WaitingTests {
     }
 
     @Test(
-        "A waiter asks all nodes at once when one of the refusing quorum notifies it, and not when another waiter is notified"
+        "A waiter retries on all nodes when notified of its turn, but not of another waiter's turn"
     )
     func notified() throws {
         try waiting { script, lock in
@@ -120,7 +120,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("An entry lasts for two fallback delays and a margin, whatever the node timeout is")
+    @Test("A wait queue entry lasts for two fallback delays plus a margin")
     func lifetime() {
         waiting(remaining: 60_000, { $0.fallbackDelay = .seconds(1) }) { script, _ in
             #expect(script.lastAcquire?.entry?.milliseconds == 2_500)
@@ -190,7 +190,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("A request for a permit asks next for one that most nodes call free")
+    @Test("A request for a permit retries with a permit that most nodes report as free")
     func freePermit() {
         play { script in
             script.acquire(mode: .permit(0, of: 200))
@@ -201,7 +201,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("A semaphore is called held although its holders have different quorums")
+    @Test("A full semaphore is reported as held even if its holders have different quorums")
     func fullSemaphore() {
         play { script in
             let lock = script.acquire(mode: .permit(0, of: 2))
@@ -219,7 +219,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("A waiter on one node and a rival on another are no holder")
+    @Test("A request is retried if one node refuses it for a waiter and another for a competing key")
     func staleEntry() {
         play { script in
             let lock = script.acquire(mode: .shared)
@@ -230,7 +230,7 @@ struct WaitingTests {
         }
     }
 
-    @Test("A request for several names waits only for the held one after 2 s, and for the next held one after 4 s")
+    @Test("A multi-resource waiter queues only for the held name after 2 s, and for the next after 4 s")
     func givesWay() {
         play(nodes: 1) {
             ($0.hasQueues, $0.fallbackDelay) = (true, .milliseconds(100))
@@ -248,7 +248,9 @@ struct WaitingTests {
         }
     }
 
-    @Test("Only without queues, tasks that hand a lock on pause after the fallback delay", arguments: [true, false])
+    @Test(
+        "Only without wait queues, a process backs off after passing a lock around for the fallback delay",
+        arguments: [true, false])
     func pauseForOthers(hasQueues: Bool) {
         play(nodes: 1) {
             $0.hasQueues = hasQueues
@@ -328,7 +330,7 @@ struct WaitingTests {
     func lostSubscriptions() {
         waiting { script, _ in
             let before = attempts(script)
-            for node in 0..<3 { script.deafen(node) }
+            for node in 0..<3 { script.dropSubscriber(node) }
             script.advance(by: .seconds(1))
             for node in 0..<3 { script.listening(node) }
             #expect(attempts(script) == before + 1)
@@ -366,7 +368,7 @@ struct WaitingTests {
     func deniedOnce() {
         waiting { script, _ in
             for isDenied in [true, false] {
-                script.deafen(0)
+                script.dropSubscriber(0)
                 script.advance(by: .milliseconds(100))
                 script.listening(0, confirming: false)
                 #expect(script.subscriptions(0) == ["resource"])
@@ -445,7 +447,7 @@ struct WaitingTests {
     }
 
     @Test(
-        "A payload that is no order, no owner ID and no known word is not a message",
+        "A pub/sub payload that is not a waiter's queue ID, an owner ID or a known keyword is rejected",
         arguments: ["", "x", "-1", "0x1", "released ", "Released"])
     func invalidMessages(text: String) {
         #expect(Channel.Message([UInt8](text.utf8)) == nil)
@@ -467,7 +469,7 @@ struct WaitingTests {
         #expect(Channel.Message(message.payload) == message)
     }
 
-    @Test("A request for several names still hears a name that another has stopped waiting for")
+    @Test("A multi-resource waiter stays subscribed to a name after another waiter for it is cancelled")
     func sharedName() {
         play(nodes: 1) { script in
             func refuseAll() { while !script.unanswered(0).isEmpty { script.refuse(0) } }

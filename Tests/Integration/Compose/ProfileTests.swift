@@ -8,7 +8,7 @@ import Testing
 @Suite("The compose profiles", .serialized, .enabled(if: ComposeCluster.isThere), .throttled(.servers))
 struct ProfileComposeTests {
     @Test(
-        "A holder keeps its lock, and a rival stays out, when the primary is killed",
+        "A holder keeps its lock, and another client is refused, when the primary is killed",
         arguments: [
             (
                 "redis+sentinel://127.0.0.1:7311,127.0.0.1:7312,127.0.0.1:7313/main", "server", UInt16(7_301)...7_302,

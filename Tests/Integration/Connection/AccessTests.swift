@@ -71,7 +71,7 @@ struct AccessTests {
         return !(events.events + holderEvents.events).contains { $0.kind == .notificationsDenied }
     }
 
-    @Test("The rules of the page are enough, also with fencing", arguments: [false, true])
+    @Test("The documented ACL rules are sufficient, with and without fencing", arguments: [false, true])
     func enough(fencing: Bool) async throws {
         #expect(Self.permissions.count > 5)
         let (cluster, urls) = try await cluster(Self.rules)
@@ -81,7 +81,7 @@ struct AccessTests {
         #expect(cluster.nodes[0].command("ACL", "LOG") == .array([]))
     }
 
-    @Test("The user of the page may do all that the runbook does, and one healthy server is no warning")
+    @Test("The documented ACL user can run the runbook's commands, and the doctor passes a single server")
     func runbook() async throws {
         let (cluster, urls) = try await cluster(Self.rules)
         cluster.onAll("ACL", "SETUSER", "default", "off")
@@ -101,7 +101,7 @@ struct AccessTests {
 
     /// Without PING and CLIENT SETNAME a node still counts as connected. Refused commands would only fill the node's log.
     @Test(
-        "Each of the permissions is needed",
+        "Locking fails if any required ACL permission is removed",
         arguments: permissions.filter {
             !["+ping", "+client|setname", "+config|get", "+scan", "+mget", "+exists"].contains($0)
                 && !$0.hasPrefix("+@")
@@ -131,7 +131,7 @@ struct AccessTests {
         await redlock.shutdown()
     }
 
-    @Test("Keys outside the rules are refused")
+    @Test("A key outside the ACL key patterns fails with accessDenied")
     func otherKeys() async throws {
         let (cluster, urls) = try await cluster(Self.rules)
         let redlock = try Redlock.forTest(urls)

@@ -72,7 +72,7 @@ struct CredentialTests {
     }
     #endif
 
-    @Test("Without credentials from the closure, those of the URL count again, and no text shows a password")
+    @Test("If the credentials closure returns nil, the URL's credentials apply, and no password is printed")
     func backToURL() async throws {
         let cluster = try await startCluster(nodes: 1)
         let wrong = Redlock.Configuration.Credentials(user: "nobody", password: "secret")
@@ -87,7 +87,7 @@ struct CredentialTests {
         #expect(text.contains("WRONGPASS") && !text.contains("secret"))
     }
 
-    @Test("An open connection to Redis signs in again, and its answers stay in step")
+    @Test("An open Redis connection re-authenticates, and its replies still match their commands")
     func again() async throws {
         let cluster = try await startCluster(nodes: 1)
         let (address, user) = (try NodeAddress(cluster.urls[0]), Locked("default"))

@@ -29,7 +29,7 @@ struct EtcdTests {
         }
     }
 
-    @Test("A TTL of less than 5 s is refused with the reason")
+    @Test("On etcd, a TTL of less than 5 s is refused with the reason")
     func shortest() async throws {
         let server = try await EtcdServer.start()
         let redlock = try Redlock.forTest([server.url])
@@ -70,7 +70,7 @@ struct EtcdTests {
         await redlock.shutdown()
     }
 
-    @Test("A lease that another user replaces neither gets a lock nor shortens one")
+    @Test("An etcd lease that another user has replaced neither grants a lock nor shortens one")
     func replacedLease() async throws {
         let server = try await EtcdServer.start()
         let isHostile = Locked(false)
@@ -100,7 +100,7 @@ struct EtcdTests {
         await redlock.shutdown()
     }
 
-    @Test("A client signs in, again if its token is over, and needs permission to its keys alone")
+    @Test("An etcd client re-authenticates when its token is invalid, and needs access only to its own keys")
     func users() async throws {
         let server = try await EtcdServer.start(settings: ["--bcrypt-cost=4"])
         func ask(_ path: String, _ members: KeyValuePairs<String, JSON?>, token: String? = nil) throws -> JSON {
@@ -245,7 +245,7 @@ struct EtcdTests {
         await redlock.shutdown()
     }
 
-    @Test("With an authority in its URL, a server must have a certificate of it for the host")
+    @Test("With a CA in the URL, an etcd server needs a certificate from that CA for its host")
     func tls() async throws {
         let folder = try TemporaryFolder()
         let certificates = try LocalCertificates(in: folder.path)
@@ -269,7 +269,7 @@ struct EtcdTests {
         }
     }
 
-    @Test("The authorities are read again, and the vote says what is wrong with a certificate")
+    @Test("A certificate error on etcd appears in the vote, and a corrected CA file is reloaded")
     func changedAuthority() async throws {
         let folder = try TemporaryFolder()
         let certificates = try LocalCertificates(in: folder.path)
@@ -368,7 +368,7 @@ struct EtcdTests {
         await redlock.shutdown()
     }
 
-    @Test("An answer without an end is cut off")
+    @Test("An etcd response of more than 1 MiB is rejected")
     func longAnswer() async throws {
         let server = try HostileServer(
             .sends("HTTP/1.1 200 OK\r\nContent-Length: 9999999\r\n\r\n" + String(repeating: "x", count: 1 << 21)))
@@ -378,7 +378,7 @@ struct EtcdTests {
         await redlock.shutdown()
     }
 
-    @Test("A lock outlives each member of its cluster but the one that its client names")
+    @Test("A lock survives the crash of each etcd member other than the one in the client's URL")
     func members() async throws {
         let members = try await onOwnThread { Result { try EtcdServer.startedMembers(3) } }.get()
         let (redlock, events) = try Redlock.observed([members[0].url]) { $0.nodeTimeout = .seconds(5) }
@@ -398,7 +398,7 @@ struct EtcdTests {
         await waiter.shutdown()
     }
 
-    @Test("The command says what it cannot do with etcd, and does the rest")
+    @Test("init, doctor, run and status work on etcd, and the command inherits no etcd socket")
     func command() async throws {
         let server = try await EtcdServer.start()
         func redlock(_ words: String...) async throws -> (text: String, status: Int) {

@@ -11,7 +11,7 @@ struct CancellationTests {
         await #expect(throws: CancellationError.self) { try await task.value }
     }
 
-    @Test("before the nodes are asked", arguments: Store.all)
+    @Test("an acquire that is cancelled before it starts throws, and leaves no key", arguments: Store.all)
     func before(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.client()
@@ -25,7 +25,9 @@ struct CancellationTests {
         #expect(!nodes.hasKey("resource"))
     }
 
-    @Test("while the nodes vote", arguments: Store.links)
+    @Test(
+        "an acquire that is cancelled during the vote does not wait for hung nodes, and leaves no key",
+        arguments: Store.links)
     func duringVotes(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed { $0.nodeTimeout = .seconds(60) }
@@ -41,7 +43,9 @@ struct CancellationTests {
         await redlock.shutdown()
     }
 
-    @Test("while another client holds the lock", arguments: Store.all)
+    @Test(
+        "an acquire that is cancelled while another client holds the lock leaves that client's keys intact",
+        arguments: Store.all)
     func whileWaiting(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let other = nodes.occupy("resource", for: .seconds(300))
@@ -54,7 +58,7 @@ struct CancellationTests {
         #expect(nodes.values(of: "resource") == [other, other, other])
     }
 
-    @Test("after the votes are in, before the caller runs", arguments: Store.all)
+    @Test("a cancellation that races with the grant leaves no key", arguments: Store.all)
     func afterVotes(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed()
@@ -72,7 +76,7 @@ struct CancellationTests {
         for node in nodes { #expect(node.keyCount == 0) }
     }
 
-    @Test("inside the body, whose error is thrown", arguments: Store.all)
+    @Test("a cancellation inside the body throws the body's error, and releases the lock", arguments: Store.all)
     func inBody(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.client()
@@ -90,7 +94,7 @@ struct CancellationTests {
         #expect(!nodes.hasKey("resource"))
     }
 
-    @Test("of one of many waiters, at random moments", .timeLimit(.minutes(2)), arguments: Store.links)
+    @Test("cancelling many waiters at arbitrary moments leaves no key", .timeLimit(.minutes(2)), arguments: Store.links)
     func atRandom(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed {

@@ -114,7 +114,9 @@ struct FaultTests {
         withExtendedLifetime((server, lease)) {}
     }
 
-    @Test("Two nodes that fail later do not delay a lock either", arguments: Fault.whileConnected, Store.links)
+    @Test(
+        "Two of five nodes that fail after connecting do not delay a lock", arguments: Fault.whileConnected, Store.links
+    )
     func minorityLater(_ fault: Fault, on store: Store) async throws {
         let nodes = try await startNodes(on: store)
         let (redlock, events) = try nodes.observed { $0.nodeTimeout = .seconds(60) }
@@ -152,7 +154,8 @@ struct FaultTests {
     }
 
     @Test(
-        "If a majority fails later, acquire also fails and leaves no key", arguments: Fault.whileConnected, Store.all)
+        "If a majority fails after connecting, acquire fails and leaves no key", arguments: Fault.whileConnected,
+        Store.all)
     func majorityLater(_ fault: Fault, on store: Store) async throws {
         let nodes = try await startNodes(on: store)
         let (redlock, events) = try nodes.observed { $0.nodeTimeout = .milliseconds(100) }

@@ -36,7 +36,7 @@ struct FencedResourceTests {
     }
 
     #if PostgreSQL
-    @Test("A PostgreSQL table takes two writes of a holder, and none after those of a later one")
+    @Test("A fenced PostgreSQL update accepts the same token twice, but not after a higher token")
     func sqlTable() async throws {
         let server = try await PostgreSQLServer.start()
         try server.administrate("CREATE TABLE invoice AS SELECT 42 AS id, 0::bigint AS total, 0::bigint AS fence")

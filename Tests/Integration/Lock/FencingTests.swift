@@ -48,7 +48,7 @@ struct FencingTests {
         #expect(cluster.values(of: "{invoice:42}:fencing") == Array(repeating: String(token), count: 5))
     }
 
-    @Test("Without fencing there is no token, and no number on the nodes", arguments: Store.all)
+    @Test("Without fencing there is no token, and no fencing counter on the nodes", arguments: Store.all)
     func off(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.client()
@@ -59,7 +59,7 @@ struct FencingTests {
         #expect(nodes.allSatisfy { $0.fencingCounter(of: "r") == nil })
     }
 
-    @Test("If a node knows a higher number, the token is above it", arguments: Store.all)
+    @Test("If nodes have a higher fencing counter, the token is raised above it", arguments: Store.all)
     func raised(on store: Store) async throws {
         let nodes = try await startNodes(on: store)
         for node in nodes[1...] { node.setFencingNumber(of: "r", to: 3_000_000_000_000_000) }
@@ -73,7 +73,7 @@ struct FencingTests {
     }
 
     @Test(
-        "An invalid value in a number's key is a failed vote with a reason; a majority of them gives no lock",
+        "An invalid fencing counter fails the node's vote with a reason; on a majority it blocks the lock",
         arguments: ["no number", "-7", "9007199254740990", "9007199254740993"])
     func badNumber(value: String) async throws {
         let cluster = try await startCluster(nodes: 3)
@@ -104,7 +104,7 @@ struct FencingTests {
         Store.links.map { ((1 << 53) - 2, $0) } + Store.all.flatMap { [(highestToken - 1, $0), ((1 << 52) + 1, $0)] }
 
     @Test(
-        "One bad number on five nodes blocks no client, gives no bad token, and is named in the node's vote",
+        "A corrupt fencing counter on one of five nodes blocks no client and causes no bad token",
         arguments: badNumbers)
     func oneBadNumber(value: Int64, on store: Store) async throws {
         let nodes = try await startNodes(5, on: store)
@@ -130,7 +130,7 @@ struct FencingTests {
 
     @Test(
         "A node that reports a false fencing counter loses only its vote, and tokens stay valid",
-        arguments: [(Int64(1) << 53) - 2, highestToken - 1, .max])
+        arguments: [(Int64(1) << 53) - 2, Limit.highest - 1, .max])
     func lyingNode(number: Int64) async throws {
         let cluster = try await startCluster(nodes: 3)
         let liars = try (0..<2).map { _ in try HostileServer(.reports(number: number)) }

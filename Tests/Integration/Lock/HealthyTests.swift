@@ -73,7 +73,7 @@ struct HealthyTests {
         await redlock.shutdown()
     }
 
-    @Test("A client that follows the Redis documentation and this library exclude each other")
+    @Test("This library and a plain SET NX PX client exclude each other")
     func foreignClient() async throws {
         let cluster = try await startCluster(nodes: 3)
         let redlock = try Redlock.forTest(cluster.urls)

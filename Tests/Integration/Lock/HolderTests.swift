@@ -31,7 +31,7 @@ struct HolderTests {
         return (value, list, events.events)
     }
 
-    @Test("host, process, start and a text of the user stand behind the owner ID, and connections have a name")
+    @Test("a key's value has the owner ID, host, PID, start time and label, and connections are named")
     func named() async throws {
         let cluster = try await startCluster(nodes: 1)
         let (value, clients, _) = try await look(cluster, .process(adding: "nightly report"))
@@ -46,7 +46,7 @@ struct HolderTests {
         #expect(clients.contains("name=redlock:\(host()):\(getpid()) "), "\(clients)")
     }
 
-    @Test("an anonymous holder leaves an owner ID alone")
+    @Test("an anonymous holder stores only its owner ID, and does not name its connections")
     func anonymous() async throws {
         let cluster = try await startCluster(nodes: 1)
         let (value, clients, _) = try await look(cluster, .anonymous)
@@ -54,7 +54,7 @@ struct HolderTests {
         #expect(!clients.contains("name=redlock"))
     }
 
-    @Test("a node that refuses the name of a connection votes all the same, and nothing is reported")
+    @Test("a node that denies CLIENT SETNAME still votes, and nothing is reported")
     func refusedName() async throws {
         let cluster = try await startCluster(nodes: 1)
         cluster.nodes[0].command("ACL", "SETUSER", "u", "on", ">p", "~*", "&*", "+@all", "-client|setname")
@@ -65,7 +65,7 @@ struct HolderTests {
     }
 
     @Test(
-        "a text that is too long or not printable is refused",
+        "a holder label that is too long or not printable ASCII is refused",
         arguments: [String(repeating: "x", count: 41), "a\nb", "ä"])
     func badText(text: String) {
         var configuration = Redlock.Configuration()

@@ -64,14 +64,14 @@ struct JobStoreTests {
         #expect(cluster.nodes[0].command("EXISTS", "job") == .integer(0))
     }
 
-    @Test("on three nodes", arguments: Store.links)
+    @Test("Jobs work on three nodes of each store", arguments: Store.links)
     func onNodes(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         try await JobChecks(one: nodes.client(), other: nodes.client()).all()
         withExtendedLifetime(nodes) {}
     }
 
-    @Test("on a cluster", arguments: [1, 4])
+    @Test("Jobs work on Redis Cluster, with and without partitions", arguments: [1, 4])
     func onCluster(partitions: Int) async throws {
         let cluster = try await LocalShards.start()
         var configuration = Redlock.Configuration.forTest
@@ -94,7 +94,7 @@ struct JobStoreTests {
         #expect((.seconds(80_000) ... .seconds(86_400)).contains(nodes[0].lifetime(of: key)))
     }
 
-    @Test("A body that has released its lease has not done its run")
+    @Test("A run fails if its body releases the lease")
     func released() async throws {
         let redlock = try await startNodes(1, on: .memory).client()
         await #expect(throws: RedlockError.self) {
@@ -135,7 +135,8 @@ struct JobStoreTests {
     }
 
     @Test(
-        "A body that returns because it is cancelled has not done its run", arguments: ["caller", "shutdown", "loss"])
+        "A run is not marked done if its body returns because it was cancelled",
+        arguments: ["caller", "shutdown", "loss"])
     func cancelled(by cause: String) async throws {
         let nodes = try await startNodes(3, on: .memory)
         let (redlock, other) = (try nodes.client(), try nodes.client())

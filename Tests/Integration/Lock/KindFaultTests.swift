@@ -11,7 +11,7 @@ import Testing
     "Locks of all kinds while nodes fail", .timeLimit(.minutes(10)),
     .slowGuarantee("each fault lasts while eight processes lock"), .throttled(.servers))
 struct KindFaultTests {
-    @Test("Eight processes and a client that follows the documentation never hold a lock that another holds")
+    @Test("Eight processes with all lock kinds and a textbook Redlock client never conflict under faults")
     func chaos() async throws {
         let cluster = try await startCluster()
         let folder = "\(cluster.folder)/files"

@@ -10,7 +10,7 @@ import Testing
 @Suite("A minimum hold", .throttled(.servers))
 struct MinimumHoldTests {
 
-    @Test("The release leaves the rest of the minimum hold, which keeps other clients out", arguments: Store.links)
+    @Test("After a release, the key blocks other clients for the rest of the minimum hold", arguments: Store.links)
     func minimumHold(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.client(), try nodes.client())
@@ -46,7 +46,7 @@ struct MinimumHoldTests {
         await other.shutdown()
     }
 
-    @Test("Arguments out of their range are refused")
+    @Test("An empty run name, a zero `rememberedFor` and a negative minimum hold are refused")
     func ranges() async throws {
         let redlock = try Redlock(nodes: ["redis://127.0.0.1:1"])
         for body in [

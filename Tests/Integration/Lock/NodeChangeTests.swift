@@ -51,7 +51,7 @@ struct NodeChangeTests {
     }
 
     @Test(
-        "five nodes are replaced under load, one by one or all at once, and no addition is lost",
+        "five nodes are replaced under load, one by one or all at once, and no increment is lost",
         .timeLimit(.minutes(10)), arguments: [1, 5])
     func replaceAll(_ atOnce: Int) async throws {
         let cluster = try await startCluster(nodes: 10)
@@ -87,7 +87,7 @@ struct NodeChangeTests {
         #expect(total >= 18)
     }
 
-    @Test("holders with the old list, both lists and the new list exclude each other where they may meet")
+    @Test("a client with both node lists and a client with only the old or the new list exclude each other")
     func stages() async throws {
         let cluster = try await startCluster(nodes: 4)
         let (old, new) = (cluster.urls[0...1], cluster.urls[2...3])

@@ -10,7 +10,7 @@ import Testing
 @Suite("Several processes", .throttled(.servers))
 struct ProcessTests {
     @Test(
-        "100 tasks in three processes each add 1 under the lock, and no addition is lost", .timeLimit(.minutes(5)))
+        "100 tasks in three processes each add 1 under the lock, and no increment is lost", .timeLimit(.minutes(5)))
     func counter() async throws {
         let cluster = try await startCluster()
         let file = "\(cluster.folder)/count"

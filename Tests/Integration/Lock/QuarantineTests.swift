@@ -9,7 +9,7 @@ import Testing
 @Suite("New requests on nodes that may have lost locks", .throttled(.servers))
 struct QuarantineTests {
     @Test(
-        "A node that has just started has no vote, and an event says why",
+        "A node that has just started has no vote, and the error says why",
         arguments: [Store.redis, .memory])
     func justStarted(on store: Store) async throws {
         let nodes = try await startNodes(1, on: store, keepsKeys: false)
@@ -36,7 +36,7 @@ struct QuarantineTests {
         }
     }
 
-    @Test("A backup and a replica that attaches are no failover, and the restart after them counts as a restart")
+    @Test("SAVE and a new replica cause no quarantine, but a restart after them does")
     func replicaAttaches() async throws {
         let cluster = try await startDeclaredCluster(nodes: 2)
         let (primary, replica) = (cluster.nodes[0], cluster.nodes[1])
@@ -97,7 +97,7 @@ struct QuarantineTests {
     }
 
     /// Slow: it waits for a quarantine.
-    @Test("A server that does not say who it is votes after one quarantine, and the doctor says what is hidden")
+    @Test("A server without INFO votes after one quarantine, and the doctor reports the missing command")
     func unidentified() async throws {
         let cluster = try await startCluster(nodes: 1, options: ["--rename-command", "INFO", ""])
         try await cluster.expect("$R run -n r -- true", saying: "restarts and failovers may go unnoticed")
@@ -132,7 +132,7 @@ struct QuarantineTests {
         #expect(events.events.count { $0.kind == .nodeEvicts } == 1)
     }
 
-    @Test("No lock can have the name of the record")
+    @Test("The node record's key, redlock:node, is refused as a lock name")
     func reservedName() async throws {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect("$RUN redlock:node -- true", exits: 64, saying: "redlock:node")

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("Several resources at once", .throttled(.servers))
 struct SeveralTests {
-    @Test("Processes that want overlapping names in any order all get their turn, and none is beside another")
+    @Test("Processes that lock overlapping resources in any order neither deadlock nor hold one together")
     func ring() async throws {
         let nodes = try await startNodes(3, on: .redis)
         let names = ["a", "b", "c", "d"].map { Resource($0) }
@@ -46,7 +46,7 @@ struct SeveralTests {
         for name in names { #expect(!nodes.hasKey("\(name)")) }
     }
 
-    @Test("A client of the documentation's algorithm excludes them, and is excluded from each of them")
+    @Test("A multi-resource lock and a plain SET NX client exclude each other on every resource")
     func foreign() async throws {
         let cluster = try await startCluster(nodes: 3)
         let redlock = try Redlock.forTest(cluster.urls)
@@ -66,7 +66,7 @@ struct SeveralTests {
         #expect(!cluster.hasKey("a"))
     }
 
-    @Test("Readers of one name keep a writer of several out")
+    @Test("A reader of one resource blocks a multi-resource lock that includes it")
     func readers() async throws {
         let nodes = try await startNodes(3, on: .redis)
         let (reader, writer) = (try nodes.client(), try nodes.client())
@@ -81,7 +81,7 @@ struct SeveralTests {
         await writer.shutdown()
     }
 
-    @Test("They are extended, repaired and released on nodes that restart, with one fencing token")
+    @Test("A multi-resource lock has one fencing token, repairs a deleted key, and releases all its keys")
     func repaired() async throws {
         let cluster = try await startCluster(nodes: 3)
         var configuration = Redlock.Configuration.forTest

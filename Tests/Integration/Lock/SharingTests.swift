@@ -39,7 +39,7 @@ struct SharedLockTests {
         for redlock in redlocks { await redlock.shutdown() }
     }
 
-    @Test("Readers hold beside each other; a writer waits for all of them", arguments: Store.all)
+    @Test("Readers hold a lock concurrently, and a writer waits for all of them", arguments: Store.all)
     func readers(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.client(), try nodes.client())
@@ -104,7 +104,7 @@ struct SharedLockTests {
         for redlock in redlocks { await redlock.shutdown() }
     }
 
-    @Test("A reader's lease is extended for itself: a dead reader does not outlive its TTL")
+    @Test("Extending one reader's lease does not keep a dead reader alive")
     func ownExpiry() async throws {
         let cluster = try await startCluster(nodes: 3)
         // A reader that died: its row has a second left.
@@ -123,7 +123,7 @@ struct SharedLockTests {
         await redlock.shutdown()
     }
 
-    @Test("A client of the documentation's algorithm excludes readers, and is excluded by them")
+    @Test("Readers and a plain SET NX client exclude each other")
     func foreign() async throws {
         let cluster = try await startCluster(nodes: 3)
         let redlock = try Redlock.forTest(cluster.urls)
@@ -143,7 +143,7 @@ struct SharedLockTests {
 
 @Suite("Permits", .throttled(.servers))
 struct PermitTests {
-    @Test("Of two permits, two are held, and a third client waits for one", arguments: Store.all)
+    @Test("A semaphore with two permits admits two clients, and a third only after a release", arguments: Store.all)
     func two(store: Store) async throws {
         let nodes = try await startNodes(5, on: store)
         let redlocks = try (0..<3).map { _ in try nodes.client() }
@@ -202,7 +202,7 @@ struct PermitTests {
         await redlock.shutdown()
     }
 
-    @Test("Another number of permits is an error that names the right one", arguments: Store.all)
+    @Test("A mismatched permit count is an error that states the current count", arguments: Store.all)
     func otherNumber(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.client(), try nodes.client())

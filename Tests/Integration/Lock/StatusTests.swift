@@ -11,7 +11,7 @@ import Testing
 /// `redlock.status(of:)` and `redlock status`.
 @Suite("Who holds a lock", .throttled(.servers))
 struct StatusTests {
-    @Test("a held lock has a holder, a time and a fencing token on every node", arguments: Store.links)
+    @Test("status shows a held lock's holder, remaining time and fencing token on every node", arguments: Store.links)
     func held(on store: Store) async throws {
         let nodes = try await startNodes(5, on: store)
         let (holder, connections) = try nodes.observed {
@@ -45,7 +45,7 @@ struct StatusTests {
         await waiter.shutdown()
     }
 
-    @Test("readers, permits and work that is done are named as such", arguments: Store.all)
+    @Test("status shows the kind and the holders of shared locks and semaphores", arguments: Store.all)
     func kinds(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.client(), try nodes.client())
@@ -75,7 +75,7 @@ struct StatusTests {
         await other.shutdown()
     }
 
-    @Test("one call tells of many locks, and of clients of other libraries")
+    @Test("statuses(of:) reports many locks in one call, including those of other libraries")
     func many() async throws {
         let cluster = try await startCluster(nodes: 3)
         let redlock = try Redlock.forTest(cluster.urls)
@@ -95,7 +95,7 @@ struct StatusTests {
         await redlock.shutdown()
     }
 
-    @Test("nodes that do not answer are named, and too few answers are no verdict", arguments: Store.links)
+    @Test("status names the nodes that do not answer, and is unclear if too few answer", arguments: Store.links)
     func silence(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed { $0.nodeTimeout = .seconds(2) }
@@ -113,7 +113,7 @@ struct StatusTests {
         await redlock.shutdown()
     }
 
-    @Test("permission to read is enough, and nothing is written")
+    @Test("status needs only read permissions, and writes nothing")
     func permissions() async throws {
         let cluster = try await startCluster(nodes: 1)
         let node = cluster.nodes[0]

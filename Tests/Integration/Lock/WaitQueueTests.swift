@@ -27,7 +27,7 @@ struct WaitQueueTests {
         cluster.onAll("EVAL", script, "0")
     }
 
-    @Test("Waiters that have died are passed over when their entries end", .timeLimit(.minutes(1)))
+    @Test("Dead waiters are skipped once their queue entries expire", .timeLimit(.minutes(1)))
     func dead() async throws {
         let cluster = try await startCluster(nodes: 3)
         for number in 1...3 { plant(cluster, number: number, endingIn: 2, length: 3) }
@@ -37,7 +37,7 @@ struct WaitQueueTests {
     }
 
     @Test(
-        "An entry keeps readers out, unless the node's clock was set back since",
+        "A queued writer blocks new readers, unless the node's clock has since been set back",
         arguments: [(3_600, true), (3, false)])
     func setBack(length: Int, counts: Bool) async throws {
         let cluster = try await startCluster(nodes: 1)
@@ -90,7 +90,7 @@ struct WaitQueueTests {
         await redlock.shutdown()
     }
 
-    @Test("One more reader adds as much to the log beside 10,000 readers as beside one")
+    @Test("A reader adds about as much to the AOF with 10,000 other readers as with one")
     func log() async throws {
         var sizes: [Int] = []
         for count in [1, 10_000] {
@@ -204,7 +204,7 @@ struct WaitQueueTests {
         await redlock.shutdown()
     }
 
-    @Test("A reader does not delete a lock that is named like the key of its holders")
+    @Test("A reader does not delete a lock whose name collides with the key of its holder set")
     func collision() async throws {
         let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.forTest(cluster.urls)
@@ -240,7 +240,7 @@ struct WaitQueueTests {
         for client in clients { await client.shutdown() }
     }
 
-    @Test("The resources r and {r} share nothing beside their keys")
+    @Test("The resources r and {r} have separate sets of readers")
     func braces() async throws {
         let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.forTest(cluster.urls)

@@ -128,7 +128,7 @@ struct WaitingTests {
         await redlock.shutdown()
     }
 
-    @Test("The fallback finds a key that another client deleted without an announcement", arguments: Store.links)
+    @Test("Fallback polling notices a key that was deleted without a notification", arguments: Store.links)
     func foreign(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store, hasOwnTime: true)
         nodes.occupy("resource", for: .seconds(300))
@@ -196,7 +196,7 @@ struct WaitingTests {
         #expect(!cluster.hasKey("resource"))
     }
 
-    @Test("A thousand waiters contend as one, and leave nothing when cancelled")
+    @Test("A thousand waiters of one process share their attempts, and leave nothing when cancelled")
     func many() async throws {
         let cluster = try await startCluster(nodes: 3)
         let holder = try Redlock.forTest(cluster.urls)
@@ -268,7 +268,7 @@ struct WaitingTests {
         await redlock.shutdown()
     }
 
-    @Test("A user who may not publish and subscribe gets locks, waits by the fallback, and is reported once a node")
+    @Test("A user without pub/sub permissions gets locks by polling, and each node's denial is reported once")
     func denied() async throws {
         let cluster = try await startCluster(nodes: 3)
         for node in cluster.nodes {
@@ -292,7 +292,7 @@ struct WaitingTests {
         #expect(!denied.isEmpty && denied.count == Set(denied).count)
     }
 
-    @Test("a key that never expires ends the wait only if it keeps a quorum out")
+    @Test("a key without an expiry fails a waiting request only if it makes a quorum impossible")
     func permanentKey() async throws {
         let cluster = try await startCluster(nodes: 3)
         let redlock = try Redlock.forTest(cluster.urls)

@@ -43,7 +43,7 @@ struct HostileUserTests {
         try await CLI.run(["init", "--node", url]).lines.joined()
     }
 
-    @Test("An older table of the same name is not used, whatever the search path is")
+    @Test("Another role's table of the same name is not used, even if it comes first in search_path")
     func otherSchema() async throws {
         let server = try await Self.sharedServer()
         try server.administrate("DROP TABLE redlock; ALTER DATABASE locks SET search_path = poor, public")
@@ -54,14 +54,14 @@ struct HostileUserTests {
         #expect(try !Self.isStolen(on: server))
     }
 
-    @Test("An administrator refuses its own table in a schema `public` that a lesser role owns")
+    @Test("init as an administrator is refused if a less privileged role owns the schema `public`")
     func ownerOfSchema() async throws {
         let server = try await Self.sharedServer()
         try server.administrate("ALTER SCHEMA public OWNER TO poor")
         #expect(try await Self.initialize(server.url(user: "admin:secret")).contains("could run code"))
     }
 
-    @Test("A stranger's table under our name is refused by init and by clients, also by one that is connected")
+    @Test("An untrusted role's lock table is refused by init, by new clients and by connected clients")
     func sameName() async throws {
         let server = try await Self.sharedServer()
         let connected = try Redlock.forTest([server.url])
@@ -75,7 +75,7 @@ struct HostileUserTests {
     }
 
     @Test(
-        "An administrator runs no trigger of the database's owner, whose own role works",
+        "A privileged role never runs the database owner's triggers, and init works as that owner",
         arguments: ["SUPERUSER", "CREATEROLE IN ROLE poor", "IN ROLE poor, pg_read_server_files"])
     func ownerOfDatabase(privileges: String) async throws {
         let server = try await Self.sharedServer()
@@ -93,7 +93,7 @@ struct HostileUserTests {
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
     }
 
-    @Test("An administrator refuses its own table while another role may add a trigger, or has added one")
+    @Test("A client with an admin role refuses the table if another role can add or has added a trigger")
     func triggerPermission() async throws {
         let server = try await Self.sharedServer().declaredEmpty()
         let trigger = """
@@ -110,7 +110,7 @@ struct HostileUserTests {
         }
     }
 
-    @Test("A role with a common privilege uses the table of the database's owner, unless that has code")
+    @Test("A role with CREATEDB and pg_monitor uses the database owner's table, unless it can run code")
     func codeOfAnyKind() async throws {
         let server = try await Self.sharedServer().declaredEmpty()
         try server.administrate(
@@ -132,7 +132,7 @@ struct HostileUserTests {
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
     }
 
-    @Test("The URL may name a schema, unless a stranger owns it. The advice of the refusal works")
+    @Test("The URL may name a schema unless an untrusted role owns it, and the error's suggested fix works")
     func namedSchema() async throws {
         let server = try await Self.sharedServer()
         #expect(try await Self.initialize(server.url(user: "admin:secret") + "?schema=poor").contains("could run code"))
@@ -146,7 +146,7 @@ struct HostileUserTests {
         #expect(try await Redlock.firstAnswer(of: url) == "granted")
     }
 
-    @Test("A stranger's function is not called, although it fits better than the server's own")
+    @Test("An untrusted role's function that shadows a PostgreSQL built-in is never called")
     func function() async throws {
         let server = try await Self.sharedServer().declaredEmpty()
         try server.administrate(
@@ -162,7 +162,9 @@ struct HostileUserTests {
         #expect(try !Self.isStolen(on: server))
     }
 
-    @Test("A schema that would need an escape is refused", arguments: ["a%22b", "a'b", "", "pg_temp"])
+    @Test(
+        "A schema name that is empty, is pg_temp or needs escaping is refused",
+        arguments: ["a%22b", "a'b", "", "pg_temp"])
     func badSchema(name: String) {
         let error = #expect(throws: RedlockError.self) { try Redlock(nodes: ["postgres://db/locks?schema=\(name)"]) }
         #expect(error?.code == .invalidArgument)
@@ -170,7 +172,7 @@ struct HostileUserTests {
     #endif
 
     #if MySQL
-    @Test("Statements that MariaDB denies end no lock")
+    @Test("Admin statements that MariaDB denies to another user do not block new locks")
     func deniedStatements() async throws {
         let server = try await MySQLServer.start(.mariaDB).declaredEmpty()
         for statement in ["STOP SLAVE", "RESET QUERY CACHE", "CHANGE MASTER TO MASTER_HEARTBEAT_PERIOD = 1"] {

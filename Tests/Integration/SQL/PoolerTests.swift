@@ -62,7 +62,8 @@ struct PoolerTests {
         #expect(try ServerProcess.run(["psql", "-XqAt", url, "-c", question]) == "0\n")
     }
 
-    @Test("A grant does not count if the pooler has led the connection to another table", arguments: [false, true])
+    @Test(
+        "A grant does not count if PgBouncer has switched the connection to another database", arguments: [false, true])
     func failover(toSameServer: Bool) async throws {
         let first = try await PostgreSQLServer.start()
         let second = toSameServer ? first : try await PostgreSQLServer.start()
@@ -83,7 +84,7 @@ struct PoolerTests {
     }
 
     @Test(
-        "A client that waits for many locks takes no more of the server's locks than its share, and hears of each release"
+        "A client that waits for many locks uses a bounded number of advisory locks, and sees each release"
     )
     func manyWaiters() async throws {
         let server = try await PostgreSQLServer.start()

@@ -25,7 +25,7 @@ struct StoreIdentityTests {
         await redlock.shutdown()
     }
 
-    @Test("`init` declares no store empty beside a node that is in use", arguments: OtherStore.all)
+    @Test("`init` declares no store empty if another of the nodes is in use", arguments: OtherStore.all)
     func besideUsedNode(on store: OtherStore) async throws {
         let used = try await startDeclaredCluster(nodes: 1)
         let server = try await store.start()
@@ -83,7 +83,7 @@ struct StoreIdentityTests {
         await redlock.shutdown()
     }
 
-    @Test("A look at a server does not begin its bar", arguments: OtherStore.all)
+    @Test("status and doctor do not start a server's quarantine", arguments: OtherStore.all)
     func readOnlyClients(on store: OtherStore) async throws {
         let server = try await store.start()
         try server.declareRestored()
@@ -120,7 +120,7 @@ struct SQLIdentityTests {
     }
 
     #if MySQL
-    @Test("A held lock is refused although the table changes its row at each attempt")
+    @Test("A held lock is refused even if the MariaDB table has system versioning")
     func versions() async throws {
         let server = try await MySQLServer.start(.mariaDB).declaredEmpty()
         try server.administrate("ALTER TABLE redlock ADD SYSTEM VERSIONING")
@@ -132,7 +132,7 @@ struct SQLIdentityTests {
         await holder.shutdown()
     }
 
-    @Test("Settings for results have no effect, and read-only transactions are named")
+    @Test("MariaDB's result size limits do not affect locks, and read-only mode is reported")
     func settings() async throws {
         let server = try await MySQLServer.start(.mariaDB).declaredEmpty()
         try server.administrate("SET GLOBAL sql_select_limit = 0, GLOBAL group_concat_max_len = 4")
@@ -143,7 +143,7 @@ struct SQLIdentityTests {
 
     /// Slow: each case has two servers.
     @Test(
-        "An ordinary user gets locks after a failover and its quarantine, also while the server has a source",
+        "An ordinary MySQL user gets locks on a promoted replica after quarantine, with its source still set",
         arguments: [MySQLServer.Product.mariaDB, .mySQL].filter(\.isInstalled))
     func writableReplica(of product: MySQLServer.Product) async throws {
         let primary = try await MySQLServer.start(product, settings: ["--log-bin"]).declaredEmpty()
@@ -177,7 +177,7 @@ struct PostgreSQLIdentityTests {
         #expect(try await Redlock.firstAnswer(of: standby.url).contains(replaced))
     }
 
-    @Test("A table that a subscription writes gives no locks")
+    @Test("A table that is the target of logical replication is refused as a replica")
     func subscriber() async throws {
         let primary = try await PostgreSQLServer.start(settings: ["-c", "wal_level=logical"])
         let copy = try await PostgreSQLServer.start()
@@ -188,7 +188,7 @@ struct PostgreSQLIdentityTests {
         #expect(try await Redlock.firstAnswer(of: copy.url).contains("it is a replica"))
     }
 
-    @Test("A server that refuses the functions for the WAL gives locks")
+    @Test("A PostgreSQL server grants locks even if its WAL functions are unavailable")
     func withoutWAL() async throws {
         let server = try await PostgreSQLServer.start()
         try server.administrate("ALTER FUNCTION pg_catalog.pg_current_wal_lsn RENAME TO refused")
@@ -196,7 +196,7 @@ struct PostgreSQLIdentityTests {
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
     }
 
-    @Test("A table with partitions gives no locks")
+    @Test("A partitioned PostgreSQL table is refused")
     func partitions() async throws {
         let server = try await PostgreSQLServer.start()
         try server.administrate("CREATE UNLOGGED TABLE part () INHERITS (redlock)")
@@ -218,7 +218,7 @@ struct PostgreSQLIdentityTests {
         await redlock.shutdown()
     }
 
-    @Test("A lock survives a crash although the role of its holder does not wait for the disk")
+    @Test("A lock survives a PostgreSQL crash even if the holder's role has synchronous_commit off")
     func asynchronousRole() async throws {
         let server = try await PostgreSQLServer.start(settings: [
             "-c", "wal_writer_delay=10s", "-c", "bgwriter_delay=10s",
@@ -232,7 +232,7 @@ struct PostgreSQLIdentityTests {
         await redlock.shutdown()
     }
 
-    @Test("A reset of the statistics changes nothing")
+    @Test("Resetting PostgreSQL's statistics does not change the server's identity")
     func statistics() async throws {
         let server = try await PostgreSQLServer.start()
         func identity() async throws -> String? {
@@ -251,7 +251,7 @@ struct PostgreSQLIdentityTests {
 #if Etcd
 @Suite("An etcd cluster that is not what it was", .timeLimit(.minutes(4)), .throttled(.servers))
 struct EtcdIdentityTests {
-    @Test("Two members in two URLs have one vote, and two clusters in one URL have none")
+    @Test("Two URLs of one etcd cluster have one vote, and a URL that mixes two clusters is refused")
     func members() async throws {
         let members = try await onOwnThread { try EtcdServer.startedMembers(2) }
         let (redlock, events) = try Redlock.observed(members.map(\.url))
@@ -265,7 +265,7 @@ struct EtcdIdentityTests {
     }
 
     /// Slow: the members elect leaders.
-    @Test("A lock outlives each member of its cluster that hangs")
+    @Test("A lock survives a hang of any one member of its etcd cluster")
     func hungMember() async throws {
         let members = try await onOwnThread { try EtcdServer.startedMembers(3) }
         try await members[0].declaredEmpty()

@@ -263,7 +263,7 @@ struct SQLNodeTests {
     }
 
     @Test(
-        "A client is to ask again soon only if the row has changed since its question began",
+        "PostgreSQL tells a client to retry soon only if the row changed after the query's snapshot",
         arguments: [
             (before: "SELECT", during: release, asksSoon: true),
             (before: "BEGIN; \(release); ROLLBACK", during: "RESET ALL", asksSoon: false),
@@ -325,7 +325,7 @@ struct SQLNodeTests {
         await redlock.shutdown()
     }
 
-    @Test("A holder's change is made although another transaction moves the row meanwhile")
+    @Test("An extension succeeds even if another transaction updates the row concurrently")
     func movedRow() async throws {
         let server = try await PostgreSQLServer.start()
         server.occupy("resource", for: .seconds(3_000))

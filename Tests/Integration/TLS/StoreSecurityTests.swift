@@ -49,7 +49,7 @@ struct StoreSecurityTests {
     }
 
     @Test(
-        "The authority and the name of a certificate are verified, unless the URL says otherwise",
+        "A certificate's CA and host name are verified, unless the URL says otherwise",
         arguments: OtherStore.all)
     func verification(on store: OtherStore) async throws {
         let server = try await store.start(certificate: pair.certificate, key: pair.key)

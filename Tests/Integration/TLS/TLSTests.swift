@@ -50,7 +50,7 @@ struct TLSTests {
         await two.shutdown()
     }
 
-    @Test("each way in which a handshake fails has its reason")
+    @Test("each kind of TLS handshake failure is reported with its reason")
     func failures() async throws {
         let scene = try await TLSScene.start(for: "DNS:redis.example.com,IP:10.0.0.1")
         let port = scene.port
@@ -76,7 +76,7 @@ struct TLSTests {
         #expect(try await Self.outage("rediss://127.0.0.1:\(scene.port)", scene.tls).contains("has expired"))
     }
 
-    @Test("a server that speaks TLS 1.2 alone is connected to")
+    @Test("a client connects to a server that supports only TLS 1.2")
     func versions() async throws {
         let scene = try await TLSScene.start { $0.protocols = "TLSv1.2" }
         let (redlock, events) = try Redlock.observed(["rediss://localhost:\(scene.port)"]) { $0.tls = scene.tls }
@@ -107,7 +107,7 @@ struct TLSTests {
         await redlock.shutdown()
     }
 
-    @Test("records that arrive byte by byte are put together")
+    @Test("TLS records that arrive byte by byte are reassembled")
     func byteByByte() async throws {
         let scene = try await TLSScene.start()
         var link = LinkSettings(port: scene.port)
@@ -176,7 +176,7 @@ struct TLSTests {
 
     private var descriptors: Int { Folder.names(in: "/proc/self/fd")?.count ?? 0 }
 
-    @Test("files that cannot be used are named when the coordinator is made")
+    @Test("unusable TLS files are reported by path when the client is created")
     func files() async throws {
         func error(_ change: (inout Redlock.Configuration.TLS) -> Void) throws -> String {
             var configuration = Redlock.Configuration()

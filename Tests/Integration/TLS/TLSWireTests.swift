@@ -30,7 +30,7 @@ struct TLSWireTests {
         var url: String { cluster.tls!.url(port: proxy.ports[0]) }
     }
 
-    @Test("new keys in the middle of a connection disturb no lock")
+    @Test("TLS key updates on an open connection do not disturb locks")
     func renewedKeys() async throws {
         let network = try await Network.start()
         let (redlock, events) = try Redlock.observed([network.url])
@@ -46,7 +46,7 @@ struct TLSWireTests {
         await redlock.shutdown()
     }
 
-    @Test("after an end in the middle of a handshake, the next connection is made", arguments: [true, false])
+    @Test("a client reconnects after a disconnect during the TLS handshake", arguments: [true, false])
     func cutHandshake(byReset: Bool) async throws {
         let network = try await Network.start()
         network.proxy.cut(0, after: 100, byReset: byReset)
@@ -57,7 +57,7 @@ struct TLSWireTests {
     }
 
     @Test(
-        "after an end in the middle of a reply, the next connection is made, and no key is left",
+        "a client reconnects after a disconnect in the middle of a TLS record, and leaves no key",
         arguments: [true, false]
     )
     func cutReply(byReset: Bool) async throws {
@@ -73,7 +73,7 @@ struct TLSWireTests {
         await redlock.shutdown()
     }
 
-    @Test("a server that ends TLS in order is reported as one that closed the connection, and is connected to again")
+    @Test("a clean TLS shutdown by the server is reported as a closed connection, and the client reconnects")
     func closeNotify() async throws {
         let network = try await Network.start()
         let node = network.cluster.nodes[0]
@@ -88,7 +88,7 @@ struct TLSWireTests {
     }
 
     @Test(
-        "replies that are refused have the same reason inside TLS as without",
+        "invalid replies cause the same protocol error with and without TLS",
         arguments: [HostileServer.Behaviour.floods, .sends("*1000000000\r\n"), .sends("HTTP/1.1 400 Bad Request\r\n")])
     func refusedReplies(_ behaviour: HostileServer.Behaviour) async throws {
         func reason(_ wire: Wire) async throws -> String? {

@@ -12,7 +12,7 @@ import Testing
 struct ClusterTests {
     private static let hour = Duration.seconds(3_600)
 
-    @Test("Every subcommand and every kind of lock works through any member", arguments: [1, 12])
+    @Test("Every subcommand and every kind of lock works through any Redis Cluster member", arguments: [1, 12])
     func everything(partitions: Int) async throws {
         let cluster = try await LocalShards.start()
         let hosts = cluster.servers.nodes.map { "127.0.0.1:\($0.port)" }
@@ -54,7 +54,7 @@ struct ClusterTests {
         for redlock in [holder, other] { await redlock.shutdown() }
     }
 
-    @Test("A foreign client excludes us by the tagged key, also if our user may not read INFO")
+    @Test("Another client's hash-tagged key blocks the lock on a cluster, even if the user may not run INFO")
     func keys() async throws {
         let cluster = try await LocalShards.start(shards: 2)
         cluster.servers.onAll("ACL", "SETUSER", "blind", "on", ">secret", "~*", "&*", "+@all", "-info")
@@ -180,7 +180,7 @@ struct ClusterTests {
     }
 
     @Test(
-        "Clients with another number of partitions are refused, but one that only looks decides nothing",
+        "A client with a different partition count is refused, and status and doctor do not set the count",
         arguments: [(1, 12), (12, 1), (6, 12)])
     func otherCount(first: Int, second: Int) async throws {
         let cluster = try await LocalShards.start(shards: 2)
@@ -218,7 +218,7 @@ struct ClusterTests {
             "$RUN --partitions 2 '{order:7}:items' '{order:7}:total' -- $RUN -n '{order:7}:total' -- true", exits: 75)
     }
 
-    @Test("A cluster is one of several nodes, and a server that is a cluster by itself is one too")
+    @Test("A single-shard Redis Cluster and a standalone server can form one quorum")
     func amongOthers() async throws {
         let (cluster, plain) = (try await LocalShards.start(shards: 1), try await startCluster(nodes: 1))
         let (redlock, _) = try Redlock.observed([cluster.url, plain.urls[0]])

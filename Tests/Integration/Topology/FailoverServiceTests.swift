@@ -41,7 +41,7 @@ struct FailoverServiceTests {
         await redlock.shutdown()
     }
 
-    @Test("A holder keeps its lock on a server that refuses writes for longer than the quarantine after a loss")
+    @Test("A holder keeps its lock if a flushed server refuses writes for longer than the quarantine")
     func refusedWrites() async throws {
         let cluster = try await startDeclaredCluster(nodes: 1)
         let (redlock, events) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
@@ -56,7 +56,7 @@ struct FailoverServiceTests {
         await redlock.shutdown()
     }
 
-    @Test("An idle client sits out a whole quarantine once such a server accepts writes")
+    @Test("An idle client waits for a full quarantine after a new server starts to accept writes")
     func idleWhileWritesAreRefused() async throws {
         let cluster = try await startCluster(nodes: 1)
         cluster.nodes[0].command("CONFIG", "SET", "min-replicas-to-write", "1")
@@ -80,7 +80,7 @@ struct FailoverServiceTests {
         await redlock.shutdown()
     }
 
-    @Test("The doctor's advice begins the quarantine of a node that no client has seen since its restart")
+    @Test("The command that the doctor suggests starts the quarantine of a restarted, unused node")
     func unnoticedRestart() async throws {
         let cluster = try await startDeclaredCluster(nodes: 3)
         try await RedisNode(server: cluster.nodes[0]).restart()
@@ -90,7 +90,7 @@ struct FailoverServiceTests {
         try await cluster.expect(doctor, saying: "ends by itself")
     }
 
-    @Test("A job sits out the quarantine of a new server, and a long lock does not lengthen the next one")
+    @Test("A job waits until a new server's quarantine ends, and a long TTL does not lengthen later ones")
     func longLock() async throws {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect("$R acquire --ttl 30m -n deploy", saying: "it is new", ".1800000.")

@@ -9,7 +9,7 @@ import Testing
 @Suite("Servers that lie about the topology, and proxies", .timeLimit(.minutes(3)), .throttled(.servers))
 struct HostileTopologyTests {
     @Test(
-        "A reply that is malformed, too large or leads in a circle is an error",
+        "A malformed reply, an oversized reply or a redirect loop is an error",
         arguments: ["redis+cluster://HOST", "redis+sentinel://HOST/main", "redis://HOST"],
         [
             HostileServer.Behaviour.sends("*1\r\n*3\r\n:0\r\n:16383\r\n:1\r\n"), .sends("*100000\r\n"), .floods,
@@ -30,7 +30,7 @@ struct HostileTopologyTests {
         #expect(Double(server.connections.count) < 60 * (start.duration(to: .now) / .seconds(1) + 1))
     }
 
-    @Test("A proxy that closes the connection at INFO is named")
+    @Test("If the connection closes at INFO, the error suggests a proxy such as twemproxy")
     func twemproxy() async throws {
         let (proxy, shell) = (try HostileServer(.closesAtInfo), try await startCluster(nodes: 1))
         try await shell.expect("$RUN --node \(proxy.url) -n r -- true", exits: 69, saying: "twemproxy")

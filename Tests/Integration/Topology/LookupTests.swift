@@ -45,7 +45,7 @@ extension LookupTests {
         return ClusterLookup(of: KeySpace(), at: try NodeAddress("cluster://\(hosts(of: named))"), known: known)
     }
 
-    @Test("Only the member that has answered is asked again")
+    @Test("A cluster lookup asks only the member that answered last time")
     func informant() async throws {
         let members = [try member(), try member()]
         try await withClient { known, loop in
@@ -70,7 +70,7 @@ extension LookupTests {
         }
     }
 
-    @Test("If all members fail, the first failure is reported")
+    @Test("If all cluster members fail a lookup, the first failure is reported")
     func firstFailure() async throws {
         let named = try HostileServer(.answers(error: "NOPERM"))
         let other = try HostileServer(.closesAfterCommand)
@@ -119,7 +119,9 @@ extension LookupTests {
         return SentinelLookup(of: "main", at: address, known: known, onSwitch: nil)
     }
 
-    @Test("Of the Sentinels that agree, one that reaches the others is enough", arguments: [[1, 2], [2, 1], [1, 1]])
+    @Test(
+        "A lookup requires no replica check if one of the agreeing Sentinels can reach the others",
+        arguments: [[1, 2], [2, 1], [1, 1]])
     func cutOff(reached: [Int]) async throws {
         let sentinels = try reached.map(sentinel(reaching:)) + [HostileServer(.closesAtOnce)]
         try await withClient { known, loop in
@@ -143,7 +145,7 @@ extension LookupTests {
         }
     }
 
-    @Test("A connection that still owes an answer is replaced, so that an old answer confirms nothing")
+    @Test("A Sentinel connection with a pending reply is replaced, so that a stale reply is never used")
     func owedAnswer() async throws {
         let hung = try HostileServer(.sends(""))
         try await withClient { known, loop in

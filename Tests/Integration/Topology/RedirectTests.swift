@@ -43,7 +43,7 @@ struct RedirectTests {
         return replies
     }
 
-    @Test("They share a connection that signs in once, and the replies keep their order")
+    @Test("ASK redirects share one connection with one handshake, and the replies keep their order")
     func order() async throws {
         #expect(try await replies(after: [ask(0), ":7", ask(0)], count: 3) == [.integer(1), .integer(7), .integer(2)])
         #expect(servers.nodes[0].text("INFO", "commandstats").contains("cmdstat_select:calls=1,"))
@@ -56,18 +56,20 @@ struct RedirectTests {
         #expect(servers.nodes[1].text("INFO", "keyspace").contains("db1:keys=1"))
     }
 
-    @Test("Nothing is sent on after the client has closed the connection")
+    @Test("ASK redirects deliver no more replies after the client has closed the connection")
     func closed() async throws {
         #expect(try await replies(after: [ask(0), ask(1), ask(0)], count: 1).count == 1)
     }
 
-    @Test("Another error that ends in an address is not followed")
+    @Test("An ordinary error that ends in an address is not followed as a redirect")
     func otherError() async throws {
         let error = "ERR 1 :\(servers.nodes[0].port)"
         #expect(try await replies(after: ["-\(error)"], count: 1) == [.error(error)])
     }
 
-    @Test("The replies before the loss of the slot still count", arguments: ["-MOVED 1 :2", "-CLUSTERDOWN now"])
+    @Test(
+        "Replies that arrive before MOVED or CLUSTERDOWN are still delivered",
+        arguments: ["-MOVED 1 :2", "-CLUSTERDOWN now"])
     func lostSlot(error: String) async throws {
         #expect(try await replies(after: [":7", error], count: 2) == [.integer(7)])
     }

@@ -57,7 +57,7 @@ struct RollingRestart {
 @Suite("A rolling restart", .timeLimit(.minutes(3)), .throttled(.servers))
 struct RollingRestartTests {
     /// Slow: four servers are down for 2 s each.
-    @Test("with one node down stops neither requests nor a job")
+    @Test("a rolling restart of local servers with one node down stops neither requests nor a job")
     func localServers() async throws {
         let cluster = try await startCluster()
         let nodes = TestNodes(cluster)

@@ -23,7 +23,7 @@ struct RunningJobTests {
         var failsRequests: Bool { self == .latePromotion || self == .slot }
     }
 
-    @Test("The page has a row for each event")
+    @Test("topologies.md has a table row for each tested server event")
     func page() {
         let rows = TextFile.lines(of: "docs/operations/topologies.md")
         for event in Event.allCases {
@@ -33,7 +33,7 @@ struct RunningJobTests {
     }
 
     @Test(
-        "The job keeps its lock, no second job starts, and requests wait",
+        "In each documented server event, a running job keeps its lock and no second job starts",
         .slowGuarantee("each event begins a quarantine"))
     func keepsItsLock() async throws {
         try await withThrowingDiscardingTaskGroup { group in

@@ -106,7 +106,7 @@ struct SentinelTests {
         await bystander.shutdown()
     }
 
-    @Test("Confirmations ask the Sentinels on open connections")
+    @Test("Failover checks reuse the open connections to the Sentinels")
     func openConnections() async throws {
         let set = try await LocalSentinels.start()
         set.servers.nodes[1].kill()
@@ -125,7 +125,7 @@ struct SentinelTests {
         await redlock.shutdown()
     }
 
-    @Test("A Sentinel that is cut off from the others is believed only while all replicas follow, or after a reset")
+    @Test("An isolated Sentinel is trusted only while all replicas are connected, or after SENTINEL RESET")
     func cutOff() async throws {
         let set = try await LocalSentinels.start(downAfter: 2_000)
         try await onOwnThread { try set.waitUntilWatched() }
@@ -184,7 +184,7 @@ struct SentinelTests {
         try await set.expect("$RUN --node '\(url)?sentinel-user=own&sentinel-password=other' r -- true")
     }
 
-    @Test("A URL that does not fit the servers is answered with the right one")
+    @Test("A URL with the wrong scheme or primary name for its servers fails with a specific hint")
     func mistakes() async throws {
         let set = try await LocalSentinels.start()
         for (url, advice) in [

@@ -13,7 +13,9 @@ import Testing
 struct TopologyLiveTests {
     private static let ttl = Duration.seconds(4)
 
-    @Test("No two holders overlap, and no update is lost", arguments: ["sentinel", "cluster"])
+    @Test(
+        "Under faults on Sentinel and Cluster, no two holders overlap, and no update is lost",
+        arguments: ["sentinel", "cluster"])
     func contention(topology: String) async throws {
         let set = topology == "sentinel" ? try await LocalSentinels.start(downAfter: 1_000) : nil
         let cluster = set == nil ? try await LocalShards.start(hasReplicas: true, nodeTimeout: 1_500) : nil

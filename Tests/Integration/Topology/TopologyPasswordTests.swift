@@ -23,7 +23,7 @@ struct TopologyPasswordTests {
         }
     }
 
-    @Test("A holder renews during and after the move of its slot")
+    @Test("With a password, a holder renews during and after the migration of its slot")
     func slotMoves() async throws {
         let cluster = try await LocalShards.start(shards: 2)
         try await cluster.declareEmpty()
@@ -36,7 +36,7 @@ struct TopologyPasswordTests {
         await redlock.shutdown()
     }
 
-    @Test("A holder follows the failover of a cluster")
+    @Test("With a password, a holder follows a Redis Cluster failover")
     func cluster() async throws {
         let cluster = try await LocalShards.start(hasReplicas: true)
         try await cluster.declareEmpty()
@@ -49,7 +49,7 @@ struct TopologyPasswordTests {
         await redlock.shutdown()
     }
 
-    @Test("A holder follows a failover by Sentinels")
+    @Test("With a password, a holder follows a Sentinel failover")
     func sentinel() async throws {
         let set = try await LocalSentinels.start()
         try await onOwnThread { try set.waitUntilWatched() }

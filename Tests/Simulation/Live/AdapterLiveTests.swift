@@ -21,7 +21,9 @@ struct AdapterLiveTests {
         done
         """#
 
-    @Test("is judged by what its holders did", arguments: [("flush node 1", 1), ("kill holder", 0)])
+    @Test(
+        "an adapter's result counts the overlaps and lost locks of its holders",
+        arguments: [("flush node 1", 1), ("kill holder", 0)])
     func result(fault: String, overlaps: Int64) async throws {
         let simulator = try Simulator()
         try simulator.folder.write(Self.adapter, to: "adapter")
@@ -33,7 +35,7 @@ struct AdapterLiveTests {
     }
 
     @Test(
-        "that breaks the protocol gets an error, and leaves no process",
+        "an adapter that violates the protocol causes an error, and leaves no process",
         arguments: [
             ("exit 3", "has exited"), ("sleep 600", "no ping"), ("echo hello; wait", "printed 'hello'"),
             ("cat /dev/zero", "JSON object"),

@@ -67,7 +67,7 @@ struct LiveReadingTests {
         return story
     }
 
-    @Test("two holders one after the other are held")
+    @Test("two consecutive holders are not a violation")
     func held() {
         let verdict = Self.twoHolders(second: 2_080).verdict()
         #expect(verdict.outcome.verdict == .held)
@@ -75,7 +75,7 @@ struct LiveReadingTests {
         #expect(verdict.outcome.grantsPerClient == [1, 1])
     }
 
-    @Test("two clients that believe to hold at the same time are an overlap, with or without a violated assumption")
+    @Test("two leases that are valid at once are an overlap, which only an earlier fault can excuse")
     func overlap() {
         var story = Self.twoHolders(second: 2_079)
         #expect(story.verdict().outcome.worst?.oracle == .overlap)
@@ -110,7 +110,7 @@ struct LiveReadingTests {
         #expect(verdict(lostAt: 5_000, isPaused: false) == .violated)
     }
 
-    @Test("a release, a loss or death ends the belief of a client", arguments: ["release", "loss", "death"])
+    @Test("a lease ends on release, loss or client exit", arguments: ["release", "loss", "death"])
     func closed(how: String) {
         var story = Self.twoHolders(second: 1_000)
         switch how {
@@ -121,14 +121,14 @@ struct LiveReadingTests {
         #expect(story.verdict().outcome.verdict == .held)
     }
 
-    @Test("an extension prolongs the belief")
+    @Test("an extension lengthens the time in which a second grant is an overlap")
     func extended() {
         var story = Self.twoHolders(second: 2_500)
         story.report(.extended, client: 0, at: 1_000, value: 2_980)
         #expect(story.verdict().outcome.worst?.oracle == .overlap)
     }
 
-    @Test("a lease that was found invalid and then extended is a resurrection")
+    @Test("extending a lease that was already found invalid is reported as a violation")
     func resurrection() {
         var story = Self.twoHolders(second: 6_000)
         story.report(.writeRefused, client: 0, at: 2_100)
@@ -136,7 +136,7 @@ struct LiveReadingTests {
         #expect(story.verdict().outcome.worst?.oracle == .resurrection)
     }
 
-    @Test("a majority without the key of a believed lease is noticed")
+    @Test("a valid lease whose key is missing on a majority is detected")
     func margin() {
         var story = Self.twoHolders(second: 6_000)
         story.look(at: [50, 150, 1_000, 2_000, 2_200])

@@ -9,7 +9,7 @@ import Testing
 @Suite("redlock-sim live --tls", .enabled(if: Workplace.canPreload), .throttled(.servers))
 struct TLSLiveTests {
     #if TLS
-    @Test("live scenarios end by TLS as they do without", .slow("three scenarios in real time"))
+    @Test("live scenarios have the same outcomes over TLS", .slow("three scenarios in real time"))
     func scenarios() async throws {
         let status = try await onOwnThread {
             let words = ["live", "--tls"] + ["happy-path", "majority-partition", "crash-amnesia"].map(Scenario.path)

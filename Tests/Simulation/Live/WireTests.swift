@@ -18,7 +18,7 @@ struct WireTests {
         Array("*\(words.count)\r\n".utf8) + words.flatMap { Array("$\($0.utf8.count)\r\n\($0)\r\n".utf8) }
     }
 
-    @Test("a reservation is nobody's key, and may last longer than the TTL")
+    @Test("a reservation has no owner ID, and may last longer than the TTL")
     func reservation() {
         var options = SimulationOptions()
         options.ttl = options.fallbackDelay
@@ -106,7 +106,7 @@ struct WireTests {
         #expect(find(["GET", "redlock:live:3"]) == nil)
     }
 
-    @Test("reports and orders are unchanged by a round trip through a pipe")
+    @Test("client reports and commands round-trip through their line format")
     func lines() {
         var report = ClientReport(.lost, at: 123, worker: 2)
         report.hold = 7

@@ -20,7 +20,7 @@ struct ContractTests {
 
     /// Slow with the package traits: each store starts twice, and a key of etcd takes 10 s to expire.
     @Test(
-        "Two clients get the model's answers and messages, while the clock is set and after a restart",
+        "Each store gives two clients the same replies as the model, across clock changes and a restart",
         arguments: Product.installed)
     func sameAnswers(product: Product) async throws {
         let missing = try await onOwnThread {

@@ -9,10 +9,10 @@ import Testing
 /// What comes over the network may come from any program.
 @Suite("Answers of etcd", .throttled(.computation))
 struct EtcdAnswerTests {
-    @Test("The range of a prefix that ends with the highest byte ends after the byte before")
+    @Test("The range end of a prefix that ends in 0xff increments the previous byte")
     func endOfRange() { #expect(EtcdKeys.end(of: [1, 2, 0xff]) == [1, 3]) }
 
-    @Test("Base64 has the examples of RFC 4648, and gives back all bytes")
+    @Test("Base64 matches the examples of RFC 4648, and round-trips all bytes")
     func base64() {
         for (text, encoded) in [
             ("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foob", "Zm9vYg=="), ("fooba", "Zm9vYmE="),
@@ -32,7 +32,7 @@ struct EtcdAnswerTests {
     }
 
     @Test(
-        "What is not an answer of the gateway ends the link",
+        "A response that is not from etcd's JSON gateway is a connection failure",
         arguments: [
             "", "null", "[]", "7", "{", "not found", "<html>", #"{"a":1}{"a":2}"#, #"{"a":1.5}"#, "{\"a\":\"\u{1}\"}",
             String(repeating: "[", count: 100_000), #"{"a":"\ud800"}"#,
@@ -47,7 +47,7 @@ struct EtcdAnswerTests {
         #expect(failure.text.contains("not the JSON gateway"))
     }
 
-    @Test("An error says what to do, in the words of every version")
+    @Test("Errors are classified and explained in the format of every etcd version")
     func errors() {
         func failure(_ text: String, status: Int = 400) -> EtcdFailure? {
             if case .failure(let failure) = EtcdAnswer.read([UInt8](text.utf8), status: status) { failure } else { nil }
@@ -85,7 +85,7 @@ struct EtcdAnswerTests {
         .record(["succeeded": false, "responses": .array([.record(["response_txn": .null])])]),
     ]
 
-    @Test("A strange result of a transaction grants nothing", arguments: operations)
+    @Test("A malformed transaction result never grants a lock", arguments: operations)
     func strangeResults(operation: Command.Operation) {
         let script = EtcdScript(Command(operation, key: [1], ownerID: Self.ownerID))
         for result in Self.strange {
@@ -106,7 +106,7 @@ struct EtcdAnswerTests {
         #expect(EtcdLease.makeID(seconds: .max, using: &generator) > 0)
     }
 
-    @Test("The doctor hears of a database that is nearly full or never compacted")
+    @Test("The doctor reports a database that is nearly full or never compacted")
     func remarks() {
         func seen(_ size: Int64, hasAllHistory: Bool = false) -> String {
             EtcdCluster.remarks(status: .record(["dbSize": .number(size << 20)]), hasAllHistory: hasAllHistory).map(

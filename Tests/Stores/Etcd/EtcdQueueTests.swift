@@ -102,7 +102,8 @@ struct EtcdQueueTests {
         case readsOfOneKey
     }
 
-    @Test("No command is late because of others", arguments: Burden.allCases, [20, 70, 100] as [Int64])
+    @Test(
+        "Expensive commands do not make other commands time out", arguments: Burden.allCases, [20, 70, 100] as [Int64])
     func burden(_ burden: Burden, roundTrip: Int64) {
         var wire = Wire(roundTrip: roundTrip)
         if burden == .contendedExtensions || burden == .releasesBehindThem { wire.contended = Set(0..<40) }
@@ -131,7 +132,9 @@ struct EtcdQueueTests {
         #expect(wire.mostRequests <= 2 + EtcdQueue.requestsAtOnce)
     }
 
-    @Test("Without an answer in time, the rest of another's lock is its whole TTL", arguments: [true, false])
+    @Test(
+        "If the TTL lookup times out, another client's lock is assumed to have its full TTL left",
+        arguments: [true, false])
     func question(isAnswered: Bool) throws {
         var wire = Wire(roundTrip: 10)
         (wire.taken, wire.answersQuestions) = ([1], isAnswered)
@@ -152,7 +155,7 @@ struct EtcdQueueTests {
         #expect(wire.answers.map(\.answer) == [.granted])
     }
 
-    @Test("An extension that never gets its turn ends after the most tries")
+    @Test("An extension whose transaction always conflicts fails at the retry limit")
     func tries() {
         var wire = Wire(roundTrip: 1)
         wire.contended = [1]
@@ -162,7 +165,7 @@ struct EtcdQueueTests {
         #expect(wire.answers.map(\.answer) == [.failed(.other, "the key changes too often")])
     }
 
-    @Test("A command gets its lease and its transaction, however long they take")
+    @Test("An acquire completes even if its lease grant and its transaction are slow")
     func slowCluster() {
         var wire = Wire(roundTrip: 3_000)
         wire.give(acquire, 1)
@@ -206,7 +209,7 @@ struct EtcdQueueTests {
         #expect(wire.answers.map { $0.answer.errorKind == nil } == [true, false, true])
     }
 
-    @Test("An acquire and its release are not asked for if they come together, unless a repair is between them")
+    @Test("An acquire and its release that are queued together are not sent, unless a repair is between them")
     func released() {
         func asked(_ operations: Command.Operation...) -> Int {
             var wire = Wire(roundTrip: 10)
@@ -229,7 +232,7 @@ struct EtcdQueueTests {
         #expect(wire.transactions.count == 2)
     }
 
-    @Test("A lease serves the commands of one second, and may replace only what was written by then")
+    @Test("An etcd lease is reused for one second, and may overwrite only revisions seen by then")
     func leases() {
         let second: Int64 = 1_000_000_000
         var leases = EtcdLeases(revision: 1)

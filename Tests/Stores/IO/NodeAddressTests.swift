@@ -238,7 +238,7 @@ extension NodeAddressTests {
         #expect(error.description.contains(rule), "\(error)")
     }
 
-    @Test("what a URL says of TLS goes before the settings for all nodes, a certificate and its key together")
+    @Test("TLS options in a URL override the global settings, with certificate and key as a pair")
     func precedence() {
         let all = Self.settings {
             ($0.authorities, $0.serverName, $0.certificate, $0.key) = ("a", "n", "c", "k")

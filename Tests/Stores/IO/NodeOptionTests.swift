@@ -43,7 +43,7 @@ struct NodeOptionTests {
     }
 
     @Test(
-        "sslmode checks the certificate unless it is require without an authority",
+        "sslmode verifies the certificate, except for `require` without a CA",
         .enabled(if: Store.postgreSQL.isBuilt),
         arguments: [
             ("sslmode=require", true), ("sslmode=verify-full", false), ("sslmode=require&sslrootcert=a", false),

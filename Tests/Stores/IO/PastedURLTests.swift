@@ -11,7 +11,7 @@ struct PastedURLTests {
     }
 
     @Test(
-        "it means what it means to its own client",
+        "a URL written for another client library keeps its meaning",
         arguments: supported([
             ("redis://h?family=0&protocol=3&socket_timeout=5&socket_keepalive=true", "redis://h"),
             ("redis://:@h/0", "redis://h"),
@@ -39,7 +39,7 @@ struct PastedURLTests {
     }
 
     @Test(
-        "an option that matters is never dropped",
+        "a misspelt, conflicting or unsupported option that affects the connection is refused",
         arguments: supported([
             ("redis://h?host=other", "'host'"), ("redis://h?unixPort=1", "'unixPort'"),
             ("redis://h?x=1;tls_ciphers=a", "by &"), ("redis://h?transport=tls", "'transport'"),

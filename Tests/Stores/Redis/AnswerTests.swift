@@ -15,7 +15,7 @@ struct AnswerTests {
         }
     }
 
-    @Test("A question has one answer for all its replies, and a reply without a command is an error")
+    @Test("The replies to a multi-command query form one answer, and an unsolicited reply is an error")
     func order() throws {
         var reader = AnswerReader()
         reader.expect(.requestHandOver, .requestHandOver, .ask(.key))

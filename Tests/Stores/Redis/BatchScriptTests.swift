@@ -23,14 +23,14 @@ struct BatchScriptTests {
         return sent
     }
 
-    @Test("After the first command of a turn, 3 to 64 share a script")
+    @Test("After the first command of a flush, 3 to 64 commands are batched into one script")
     func lengths() {
         #expect(sent(commands(.release(), 3))[0].counts == [1, 1, 1])
         #expect(sent(commands(.release(), 4)).map(\.counts) == [[1, 3], [1, 3], [1, 1, 1, 1]])
         #expect(sent(commands(.extend(milliseconds: 9), 70))[1].counts == [1, 64, 5])
     }
 
-    @Test("A command of another form ends the run, and no command passes another")
+    @Test("A command of another type or TTL ends the batch, and commands keep their order")
     func forms() {
         var again = commands(.release(), 3)
         for index in again.indices { again[index].scriptMode = .source }
@@ -59,7 +59,7 @@ struct BatchScriptTests {
         #expect(try reader.read(.integer(0)) == .missing)
     }
 
-    @Test("The bytes are those that hiredis makes of the same words")
+    @Test("A batch is encoded exactly as hiredis encodes the same arguments")
     func bytes() {
         var formatter = CommandFormatter()
         let all = commands(.extend(milliseconds: 100), 12)
@@ -68,7 +68,7 @@ struct BatchScriptTests {
         #expect(sent(all)[0].bytes == formatter.format(all[0]) + batch)
     }
 
-    @Test("Each command gets its own answer. After a failure, all are sent again and no run follows")
+    @Test("Each batched command gets its own answer; after an error, all are resent and batching stops")
     func answers() throws {
         var reader = AnswerReader()
         reader.expect([4, 3].map { AnswerReader.Expectation(.verb(.release()), count: $0) })

@@ -16,7 +16,7 @@ struct FencingScriptTests {
         run(cluster, .verb(.acquire(milliseconds: 60_000, .fenced(proposedToken: number))), ownerID: ownerID)
     }
 
-    @Test("A number has no expiry, and loses one that an older version set")
+    @Test("A fencing counter has no expiry, and a write removes any existing expiry")
     func noExpiry() throws {
         let cluster = try LocalCluster(nodes: 1)
         let node = cluster.nodes[0]
@@ -32,7 +32,7 @@ struct FencingScriptTests {
         #expect(node.command("PTTL", "{k}:fencing") == .integer(-1))
     }
 
-    @Test("The low-water mark replaces a missing number")
+    @Test("The low-water mark is used in place of a missing fencing counter")
     func lowWaterMarkReplacesNumber() throws {
         let cluster = try LocalCluster(nodes: 1)
         let node = cluster.nodes[0]
@@ -87,7 +87,7 @@ struct FencingScriptTests {
             + [seen, deleted, bad, others].map { BlockingClient.Answer.integer($0) }
     }
 
-    @Test("Forgetting raises the low-water mark and deletes all numbers up to it")
+    @Test("forget-counters raises the low-water mark and deletes all counters up to it")
     func forgetting() throws {
         let cluster = try LocalCluster(nodes: 1)
         let node = cluster.nodes[0]
@@ -108,7 +108,7 @@ struct FencingScriptTests {
         #expect(node.command("GET", Command.lowWaterMarkKey) == .string("100"))
     }
 
-    @Test("Forgetting is limited by the node's clock")
+    @Test("The cutoff of forget-counters is capped by the node's clock")
     func forgettingLimits() throws {
         let cluster = try LocalCluster(nodes: 1)
         let node = cluster.nodes[0]
@@ -122,7 +122,7 @@ struct FencingScriptTests {
     }
 
     @Test(
-        "A low-water mark that clients may refuse stops forgetting",
+        "forget-counters fails on an invalid or implausible low-water mark, and deletes nothing",
         arguments: [("SET", "word"), ("SET", "4503599627370497"), ("RPUSH", "1")])
     func invalidLowWaterMark(verb: String, value: String) throws {
         let cluster = try LocalCluster(nodes: 1)
@@ -138,7 +138,7 @@ struct FencingScriptTests {
 
     // MARK: Which numbers are accepted
 
-    @Test("Only a higher number is accepted")
+    @Test("Only a token above the stored fencing counter is accepted")
     func higherOnly() throws {
         let cluster = try LocalCluster(nodes: 1)
         cluster.nodes[0].command("SET", "{k}:fencing", "100")
@@ -150,7 +150,7 @@ struct FencingScriptTests {
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("101"))
     }
 
-    @Test("A lock that another client holds is unchanged, and so is its number")
+    @Test("A lock that another client holds is unchanged, and so is its fencing counter")
     func heldByAnother() throws {
         let cluster = try LocalCluster(nodes: 1)
         #expect(acquire(cluster, 100, ownerID: 2) == .granted)
@@ -191,7 +191,7 @@ struct FencingScriptTests {
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string(value))
     }
 
-    @Test("A number key of another type is an error, and the lock is not set")
+    @Test("A fencing counter key of the wrong type is an error, and the lock is not set")
     func wrongType() throws {
         let cluster = try LocalCluster(nodes: 1)
         cluster.nodes[0].command("RPUSH", "{k}:fencing", "1")
@@ -202,7 +202,7 @@ struct FencingScriptTests {
         #expect(cluster.nodes[0].command("EXISTS", "k") == .integer(0))
     }
 
-    @Test("Numbers up to the highest are stored exactly, and higher ones are refused")
+    @Test("Fencing tokens up to the maximum are stored exactly, and higher tokens are refused")
     func highestNumber() throws {
         let cluster = try LocalCluster(nodes: 1)
         #expect(acquire(cluster, Limits.highestFencingToken - 2) == .granted)

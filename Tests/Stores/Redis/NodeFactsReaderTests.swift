@@ -25,7 +25,7 @@ struct NodeFactsReaderTests {
         #expect(try facts(Self.primary + "master_replid2:0000\r\n", record: .text("text")) == expected)
     }
 
-    @Test("A second replication ID makes another incarnation")
+    @Test("A master_replid2 changes the server's identity")
     func promotion() throws {
         let facts = try facts(Self.primary + "master_replid2:b\r\n")
         #expect(facts.name == "a" && facts.incarnation == "a/b")
@@ -46,14 +46,14 @@ struct NodeFactsReaderTests {
         #expect(try facts(Self.primary + fields.replacing(" ", with: "\r\n")).followingReplicas == count)
     }
 
-    @Test("A process that has forgotten its second replication ID keeps its incarnation", arguments: ["a/b", "c/b"])
+    @Test("A server keeps its recorded identity after it has cleared master_replid2", arguments: ["a/b", "c/b"])
     func forgottenID(recorded: String) throws {
         let facts = try facts(Self.primary, record: .text("\(recorded) 1 empty 0"))
         #expect(facts.incarnation == (recorded == "a/b" ? "a/b" : "a"))
     }
 
     @Test(
-        "Replicas and Sentinels give no locks",
+        "Replicas and Sentinels are refused as lock nodes",
         arguments: ["role:slave", "role:replica", "redis_mode:sentinel", "server_mode:sentinel"])
     func unfit(field: String) throws {
         let handshake = try handshake("run_id:a\r\n\(field)\r\n")
@@ -61,7 +61,7 @@ struct NodeFactsReaderTests {
     }
 
     @Test(
-        "A server without a usable run ID or role has no incarnation, and its record is read",
+        "A server without a usable run ID or role has no identity, but its node record is still read",
         arguments: [
             ("role:master", "run_id"), ("run_id:\r\nrole:master", "run_id"), ("run_id:a b\r\nrole:master", "run_id"),
             ("run_id:\u{1b}[2J\r\nrole:master", "run_id"), ("run_id:a", "role"), ("run_id:a\r\nrole:king", "role"),
@@ -73,7 +73,7 @@ struct NodeFactsReaderTests {
     }
 
     @Test(
-        "What the user may not ask is hidden",
+        "If INFO, TIME or the node record is denied, the facts that depend on it are unknown",
         arguments: ["NOPERM no permissions", "ERR unknown command", "NOAUTH Authentication required.", "FORBIDDEN"])
     func denied(error: String) throws {
         let blind = try NodeFactsReader.handshake(Array(repeating: .error(error), count: 7)).primary.get()
@@ -100,7 +100,7 @@ struct NodeFactsReaderTests {
     }
 
     @Test(
-        "A server evicts if it has a memory limit and such a policy",
+        "A server counts as evicting only with both maxmemory and an eviction policy",
         arguments: [(1, "volatile-lru", true), (0, "volatile-lru", false), (1, "noeviction", false)])
     func eviction(limit: Int, policy: String, evicts: Bool) throws {
         let facts = try facts(Self.primary + "maxmemory:\(limit)\r\nmaxmemory_policy:\(policy)\r\n")

@@ -53,7 +53,7 @@ struct OutboxTests {
         #expect(taken(from: &outbox) == [first, first, bytes(acquire, release, acquire)])
     }
 
-    @Test("Questions for the clock keep their order, and do not reach a new connection")
+    @Test("TIME commands keep their order, and are not carried over to a new connection")
     func clock() {
         var outbox = Outbox()
         let clock = Command(asking: .clock)

@@ -7,7 +7,7 @@ import Testing
 
 @Suite(.throttled(.computation))
 struct ScriptCacheTests {
-    @Test("A node gets a script once, and again after it has refused one or its connection has ended")
+    @Test("A script's source is sent to a node once, and again after NOSCRIPT or a disconnect")
     func source() {
         var cache = ScriptCache()
         func send(_ mode: Mode = .exclusive, to node: Int = 0) -> Command.ScriptMode {

@@ -23,7 +23,7 @@ struct TopologyTests {
         }
     }
 
-    @Test("Partitions have one slot in each of as many equal ranges", arguments: [2, 12, 256])
+    @Test("The hash slots of the partitions are spread evenly over the slot range", arguments: [2, 12, 256])
     func spread(count: Int) {
         #expect(Partition.all(count).map { HashSlot.of($0.tag) * count / HashSlot.count } == Array(0..<count))
     }
@@ -38,7 +38,7 @@ struct TopologyTests {
     }
 
     @Test(
-        "A member without a host is on the machine that was asked, and a member that is alone is the one that was asked"
+        "A member without a host gets the queried node's host, and also its port if it is the only member"
     )
     func endpoints() throws {
         let map = try SlotMap(.list([range(0, 9, (.text(""), 2)), range(10, 19, (.text("::1"), 3))]), from: sender)
@@ -59,7 +59,7 @@ struct TopologyTests {
         #expect(map.owner(of: 0)?.hostName == "a")
     }
 
-    @Test("A missing number of partitions passes only a client that did not try to store its own")
+    @Test("A missing partition count is accepted only if the client did not try to store its own")
     func missingCount() {
         #expect(PartitionCheck.verdict(.success([.null]), keys: KeySpace()) == .same)
         let failure = LinkFailure("its key redlock:partitions: OOM", kind: .notReady)
@@ -91,7 +91,7 @@ struct TopologyTests {
         #expect(throws: LinkFailure.self) { try SlotMap(.ok, from: sender) }
     }
 
-    @Test("Lookups beyond the limit of a second fail")
+    @Test("Topology lookups are rate-limited per second")
     func lookups() throws {
         let known = KnownServers(loop: try EventLoop())
         // A new second may begin meanwhile.

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("When a client deletes old rows", .throttled(.computation))
 struct CleaningTests {
-    @Test("The first take is followed by a clean-up near its key, and the next one comes a second later")
+    @Test("The first acquire triggers a clean-up near its key, and the next clean-up comes a second later")
     func few() throws {
         var cleaning = Cleaning()
         #expect(cleaning.begin(isIdle: true, at: 0) == nil)
@@ -20,7 +20,7 @@ struct CleaningTests {
         #expect(cleaning.begin(isIdle: true, at: 5 * Cleaning.interval) == nil, "an idle client sends nothing")
     }
 
-    @Test("After a clean-up that failed there is a pause, and no more than two follow each other at its end")
+    @Test("A failed clean-up is followed by a pause, and then by at most two clean-ups in a row")
     func pause() {
         var cleaning = Cleaning()
         cleaning.recordWrite([1])
@@ -31,7 +31,7 @@ struct CleaningTests {
         #expect((0..<3).map { _ in cleaning.begin(isIdle: false, at: Cleaning.pause) } == [place, place, nil])
     }
 
-    @Test("A client that is never idle reads two rows for each key that it takes")
+    @Test("A client that is never idle scans two rows for clean-up per key that it writes")
     func many() {
         var cleaning = Cleaning()
         var rows = 0

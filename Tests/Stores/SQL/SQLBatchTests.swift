@@ -70,7 +70,7 @@ struct SQLBatchTests {
         #expect(batch.result == [.granted, .failed(.other, "ERR no"), .granted])
     }
 
-    @Test("A deadlock is repeated three times, then its statement counts as failed")
+    @Test("A deadlocked statement is retried three times, and then fails")
     func deadlock() {
         var batch = Self.apart(["a", "b"])
         let failure = SQLFailure(scope: .transient, statement: 0, reason: "ERR deadlock")
@@ -127,7 +127,7 @@ struct SQLBatchTests {
         #expect(batch.result == [.failed(.other, "READONLY no"), .failed(.other, "READONLY no")])
     }
 
-    @Test("A key that another client is taking is asked for again, and then counts as held for 5 ms")
+    @Test("An acquire that races with another client is retried, and then reports the key as held for 5 ms")
     func undecided() {
         var batch = SQLBatch(["a", "b"].map { Self.script(.verb(.acquire(milliseconds: 9, .contended)), $0) })
         batch.recordSuccess([Self.none, Self.none, Self.changed, Self.none])
@@ -140,7 +140,7 @@ struct SQLBatchTests {
         #expect(batch.result == [.refused(milliseconds: 5), .granted])
     }
 
-    @Test("A key whose release is in the same batch is not asked for again, because nobody would release it")
+    @Test("An acquire is not retried if its release is in the same batch, because the key would leak")
     func undecidedAndReleased() {
         var batch = SQLBatch([
             Self.script(.verb(.acquire(milliseconds: 9, .contended)), "a"), Self.script(.verb(.release()), "a"),

@@ -29,7 +29,7 @@ struct SQLPollerTests {
     private static func key(_ name: String) -> [UInt8] { [UInt8](name.utf8) }
     private static let held = Answer.key(KeyReport(remaining: .seconds(60)))
 
-    @Test("A key is read at once and then every 100 ms, and its release is a message")
+    @Test("A key is polled at once and then every 100 ms, and its release causes one notification")
     func release() {
         let (poller, pushes) = Self.make()
         #expect(poller.deadline == nil)
@@ -47,7 +47,7 @@ struct SQLPollerTests {
         #expect(pushes.take() == [.message(.free, key: Self.key("a"))], "once")
     }
 
-    @Test("After an attempt, a free key is a message, although no read saw it held")
+    @Test("After an attempt, a free key causes a notification even if no poll saw it held")
     func betweenReads() {
         let (poller, pushes) = Self.make()
         func read() -> [Push] {
