@@ -56,7 +56,7 @@ struct OracleTests {
         }
     }
 
-    @Test("each scenario has its expected outcome", arguments: Scenario.names)
+    @Test("each scenario has its expected outcome", arguments: sample(of: Scenario.names))
     func scenario(name: String) throws {
         let scenario = try Scenario(named: name)
         var simulation = Simulation(scenario.schedule)
@@ -129,7 +129,7 @@ struct MetamorphicTests {
         return (outcome.verdict, Set(outcome.violations.map(\.oracle)))
     }
 
-    @Test("the order of the nodes changes no scenario's verdict", arguments: Scenario.names)
+    @Test("the order of the nodes changes no scenario's verdict", arguments: sample(of: Scenario.names))
     func nodeOrder(name: String) throws {
         let scenario = try Scenario(named: name)
         // Sites and views name nodes by their index.
@@ -145,7 +145,7 @@ struct MetamorphicTests {
         #expect(verdict(mirrored).0 == verdict(scenario.schedule).0)
     }
 
-    @Test("an idle client changes no scenario's verdict", arguments: Scenario.names)
+    @Test("an idle client changes no scenario's verdict", arguments: sample(of: Scenario.names))
     func idleClient(name: String) throws {
         let scenario = try Scenario(named: name)
         guard scenario.schedule.options.scripted, scenario.schedule.options.views.isEmpty,

@@ -35,8 +35,8 @@ extension Trait where Self == ConditionTrait {
 /// The seeds of a random test: all of them in `make test-all`, and the first few otherwise.
 package func seeds(_ all: Range<UInt64>, quick count: Int) -> Range<UInt64> { isThorough ? all : all.prefix(count) }
 
-/// Every eighth of the simulations that `make sim` runs in an optimised build; all of them in `make test-all`.
+/// Every eighth of these simulations, because they are slow in a debug build; all of them in a run with slow tests, as CI has one.
 package func sample(of files: [String]) -> [String] {
     let files = files.sorted()
-    return stride(from: 0, to: files.count, by: isThorough ? 1 : 8).map { files[$0] }
+    return stride(from: 0, to: files.count, by: SlowTests.chosen == .none ? 8 : 1).map { files[$0] }
 }

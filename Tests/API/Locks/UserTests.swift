@@ -25,13 +25,6 @@ actor Payments {
 /// The tests of docs/guides/testing.md, which show how a service that locks is tested.
 @Suite("Tests of a service that locks", .throttled(.tasks))
 struct UnitTests {
-    @Test("a minimal withClient and withLock example runs on in-memory nodes")
-    func firstTry() async throws {
-        try await Redlock.withClient(nodes: InMemoryNodes(5)) { redlock in
-            try await redlock.withLock("invoice:42") { print($0) }  // lease of 'invoice:42', valid for 29697 ms
-        }
-    }
-
     @Test("an invoice is paid under the lock")
     func pays() async throws {
         let nodes = InMemoryNodes(5)

@@ -206,7 +206,10 @@ struct WaitingTests {
         play { script in
             let lock = script.acquire(mode: .permit(0, of: 2))
             for _ in 1...2 {
-                guard case .permit(let permit, _) = script.lastAcquire?.mode else { return }
+                guard case .permit(let permit, _) = script.lastAcquire?.mode else {
+                    Issue.record("no permit was asked for")
+                    return
+                }
                 // Node 2 lacks permit 0, and node 0 lacks permit 1.
                 script.refuseAll { node in
                     node == 2 - 2 * permit
