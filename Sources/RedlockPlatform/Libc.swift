@@ -26,6 +26,16 @@ package func environmentVariable(_ name: String) -> String? {
     unsafe getenv(name).map { unsafe String(cString: $0) }
 }
 
+/// Fills a buffer of 1 to 256 bytes from the system's secure random generator. Returns false if that fails.
+package func fillWithRandomBytes(_ buffer: UnsafeMutableRawBufferPointer) -> Bool {
+    #if canImport(Darwin)
+    unsafe arc4random_buf(buffer.baseAddress, buffer.count)
+    return true
+    #else
+    return unsafe getentropy(buffer.baseAddress, buffer.count) == 0
+    #endif
+}
+
 extension stat {
     /// When the file's content was last changed.
     package var modified: timespec {

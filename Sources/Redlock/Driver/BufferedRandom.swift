@@ -5,7 +5,7 @@ internal import RedlockPlatform
 /// Two processes must never draw the same owner ID. So the event loop discards the buffer before it sleeps: the clones of a memory
 /// snapshot would share what is left. The child of a `fork` does not have the loop's thread.
 final class BufferedRandom: RandomNumberGenerator {
-    /// `getentropy` gives at most 256 bytes.
+    /// `fillWithRandomBytes` gives at most 256 bytes.
     private var numbers = [UInt64](repeating: 0, count: 32)
     private var unused = 0
 
@@ -13,7 +13,7 @@ final class BufferedRandom: RandomNumberGenerator {
 
     func next() -> UInt64 {
         if unused == 0 {
-            guard unsafe numbers.withUnsafeMutableBytes({ unsafe getentropy($0.baseAddress, $0.count) }) == 0 else {
+            guard unsafe numbers.withUnsafeMutableBytes({ unsafe fillWithRandomBytes($0) }) else {
                 return .random(in: 0 ... .max)
             }
             unused = numbers.count
