@@ -1,17 +1,30 @@
-/// Identifies a running thread. `pthread_t` is a number on some systems and a pointer on others.
-public struct ThreadID: Equatable, @unchecked Sendable {
-    @usableFromInline let thread: pthread_t
+/// Identifies a running thread.
+public struct ThreadID: Equatable, Sendable {
+    /// The bits of the `pthread_t`, which is a number on some systems and a pointer on others.
+    @usableFromInline let bits: UInt
 
     /// The ID of the calling thread.
     @inlinable
-    public static var current: ThreadID { ThreadID(pthread_self()) }
+    public static var current: ThreadID {
+        #if canImport(Glibc)
+        ThreadID(bits: pthread_self())
+        #else
+        unsafe ThreadID(bits: UInt(bitPattern: pthread_self()))
+        #endif
+    }
 
     @inlinable
-    init(_ thread: pthread_t) { self.thread = thread }
+    init(bits: UInt) { self.bits = bits }
 
     /// Whether both are the same thread.
     @inlinable
-    public static func == (left: ThreadID, right: ThreadID) -> Bool { left.thread == right.thread }
+    public static func == (left: ThreadID, right: ThreadID) -> Bool { left.bits == right.bits }
 
-    package func signal(_ number: Int32) { pthread_kill(thread, number) }
+    package func signal(_ number: Int32) {
+        #if canImport(Glibc)
+        pthread_kill(bits, number)
+        #else
+        unsafe pthread_kill(pthread_t(bitPattern: bits)!, number)
+        #endif
+    }
 }

@@ -45,7 +45,11 @@ package func startThread(_ name: String = "redlock", _ body: @escaping @Sendable
         unsafe context.release()
         throw ThreadError(number: status)
     }
+    #if canImport(Glibc)
     pthread_detach(thread)
+    #else
+    unsafe pthread_detach(thread)
+    #endif
 }
 
 private func nameThisThread(_ name: String) {
