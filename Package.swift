@@ -58,7 +58,9 @@ let library: [Target] = [
     .systemLibrary(
         name: "CRedlockHiredis", pkgConfig: isLinux ? nil : "hiredis",
         providers: [.apt(["libhiredis-dev"]), .brew(["hiredis"])]),
-    .systemLibrary(name: "CRedlockOpenSSL", providers: [.apt(["libssl-dev"])]),
+    .systemLibrary(
+        name: "CRedlockOpenSSL", pkgConfig: isLinux ? nil : "openssl",
+        providers: [.apt(["libssl-dev"]), .brew(["openssl@3"])]),
     .systemLibrary(name: "CRedlockPostgreSQL", providers: [.apt(["libpq-dev"])]),
     .systemLibrary(name: "CRedlockMariaDB", providers: [.apt(["libmariadb-dev"])]),
     .systemLibrary(name: "CRedlockCurl", providers: [.apt(["libcurl4-openssl-dev"])]),

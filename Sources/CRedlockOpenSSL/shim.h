@@ -31,8 +31,11 @@
     F(X509_get0_notAfter) F(X509_get_ext_d2i) F(X509_get_subject_name) F(X509_up_ref) \
     F(X509_verify_cert_error_string)
 
-#ifdef __APPLE__
-REDLOCK_LIBRARY(redlock_libssl, "libssl.3.dylib", REDLOCK_LIBSSL_FUNCTIONS)
+// dlopen does not search Homebrew's folders, which differ between Apple silicon and Intel.
+#if defined(__APPLE__) && defined(__aarch64__)
+REDLOCK_LIBRARY(redlock_libssl, "/opt/homebrew/opt/openssl@3/lib/libssl.3.dylib", REDLOCK_LIBSSL_FUNCTIONS)
+#elif defined(__APPLE__)
+REDLOCK_LIBRARY(redlock_libssl, "/usr/local/opt/openssl@3/lib/libssl.3.dylib", REDLOCK_LIBSSL_FUNCTIONS)
 #else
 REDLOCK_LIBRARY(redlock_libssl, "libssl.so.3", REDLOCK_LIBSSL_FUNCTIONS)
 #endif

@@ -9,18 +9,5 @@ package struct DynamicLibrary<Functions>: @unchecked Sendable {
         var functions = empty
         failure = unsafe load(&functions).map { unsafe "\(String(cString: $0)); install \(package)" }
         self.functions = functions
-        keepOpenSSLAtExit()
     }
-}
-
-/// Keeps OpenSSL from freeing its state when the process ends. A thread that is connecting then would crash.
-///
-/// Each of the libraries may bring OpenSSL along. This has no effect if the program has used OpenSSL before.
-private func keepOpenSSLAtExit() {
-    guard let library = unsafe dlopen("libcrypto.so.3", RTLD_LAZY | RTLD_NOLOAD),
-        let symbol = unsafe dlsym(library, "OPENSSL_init_crypto")
-    else { return }
-    let initialize = unsafe unsafeBitCast(symbol, to: (@convention(c) (UInt64, UnsafeRawPointer?) -> Int32).self)
-    // OPENSSL_INIT_NO_ATEXIT
-    _ = initialize(0x0008_0000, nil)
 }
