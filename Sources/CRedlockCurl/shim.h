@@ -2,6 +2,10 @@
 #ifndef REDLOCK_CCURL_SHIM_H
 #define REDLOCK_CCURL_SHIM_H
 
+#ifdef __APPLE__
+#error "the package trait Etcd is not supported on macOS: build without it, or on Linux"
+#else
+
 #if !__has_include(<curl/curl.h>)
 #error "libcurl is missing: install it with `apt-get install libcurl4-openssl-dev`, or build without the package trait Etcd"
 #endif
@@ -112,4 +116,5 @@ static inline CURL *redlock_curl_next_ended(redlock_libcurl library, CURLM *mult
     return NULL;
 }
 
+#endif // __APPLE__
 #endif

@@ -2,6 +2,10 @@
 #ifndef REDLOCK_CMARIADB_SHIM_H
 #define REDLOCK_CMARIADB_SHIM_H
 
+#ifdef __APPLE__
+#error "the package trait MySQL is not supported on macOS: build without it, or on Linux"
+#else
+
 #if __has_include(<mariadb/mysql.h>)
 #include <mariadb/mysql.h>
 #else
@@ -26,4 +30,5 @@ static inline void redlock_mysql_set_program(redlock_libmariadb library, MYSQL *
     library.mysql_optionsv(connection, MYSQL_OPT_CONNECT_ATTR_ADD, "program_name", name);
 }
 
+#endif // __APPLE__
 #endif

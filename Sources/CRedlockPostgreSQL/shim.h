@@ -2,6 +2,10 @@
 #ifndef REDLOCK_CPOSTGRESQL_SHIM_H
 #define REDLOCK_CPOSTGRESQL_SHIM_H
 
+#ifdef __APPLE__
+#error "the package trait PostgreSQL is not supported on macOS: build without it, or on Linux"
+#else
+
 #if __has_include(<libpq-fe.h>)
 #include <libpq-fe.h>
 #elif __has_include(<postgresql/libpq-fe.h>)
@@ -26,4 +30,5 @@
 
 REDLOCK_LIBRARY(redlock_libpq, "libpq.so.5", REDLOCK_LIBPQ_FUNCTIONS)
 
+#endif // __APPLE__
 #endif
