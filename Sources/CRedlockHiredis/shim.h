@@ -3,7 +3,11 @@
 #define REDLOCK_CHIREDIS_SHIM_H
 
 #if !__has_include(<hiredis/hiredis.h>)
-#error "hiredis is missing: install it with `apt-get install libhiredis-dev` or `brew install hiredis`"
+#ifdef __APPLE__
+#error "hiredis is missing: install it with `brew install hiredis`"
+#else
+#error "hiredis is missing: install it with `apt-get install libhiredis-dev`"
+#endif
 #endif
 
 #include <hiredis/hiredis.h>

@@ -3,7 +3,11 @@
 #define REDLOCK_COPENSSL_SHIM_H
 
 #if !__has_include(<openssl/ssl.h>)
+#ifdef __APPLE__
+#error "OpenSSL is missing: install it with `brew install openssl@3`, or build without the package trait TLS"
+#else
 #error "OpenSSL is missing: install it with `apt-get install libssl-dev`, or build without the package trait TLS"
+#endif
 #endif
 
 #include "../CRedlockLinux/loader.h"

@@ -54,7 +54,8 @@ package enum Store: Hashable, Sendable, CaseIterable {
             case .mariaDB: ("MySQL", "libmariadb-dev")
             case .etcd: ("Etcd", "libcurl4-openssl-dev")
             }
-        return "this build has no support for \(name); \(adviceToEnable(trait: trait, library: library))"
+        return "this build has no support for \(name); "
+            + InstallAdvice.enableStore(trait: trait, debianPackage: library)
     }
 
     var defaultPort: UInt16 {
@@ -74,12 +75,6 @@ package enum Store: Hashable, Sendable, CaseIterable {
         case .etcd: "etcd"
         }
     }
-}
-
-/// How to turn a package trait on, in a package that depends on this one and for the command.
-func adviceToEnable(trait: String, library: String) -> String {
-    "install \(library) and enable the package trait \(trait): add `traits: [\"\(trait)\"]` to the `.package(…)` of "
-        + "redlock in your Package.swift, or build the command with `make redlock TRAITS=\(trait)`"
 }
 
 extension NodeAddress {

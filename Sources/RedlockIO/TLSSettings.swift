@@ -1,3 +1,5 @@
+internal import RedlockPlatform
+
 /// TLS settings of a node: which certificates to trust, and which one to present.
 package struct TLSSettings: Hashable, Sendable {
     /// PEM file with the certificates of trusted authorities. Nil for those of the system.
@@ -24,7 +26,7 @@ package struct TLSSettings: Hashable, Sendable {
 
     /// What to say if it does not.
     package static let missing =
-        "this build has no TLS; " + adviceToEnable(trait: "TLS", library: "libssl-dev")
+        "this build has no TLS; " + InstallAdvice.enableTLS
 
     /// Returns these settings, with the other settings where a value is missing here.
     package func filled(from others: TLSSettings) -> TLSSettings {

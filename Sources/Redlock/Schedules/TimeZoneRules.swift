@@ -34,7 +34,7 @@ package struct TimeZoneRules: Sendable {
             throw RedlockError(
                 .invalidArgument,
                 "\(folder.excerpt()) has no time zone '\(name.excerpt())'\(given == nil ? " (from CRON_TZ or TZ)" : ""); "
-                    + "write a name such as Europe/Berlin, and install tzdata")
+                    + InstallAdvice.unknownTimeZone)
         }
     }
 

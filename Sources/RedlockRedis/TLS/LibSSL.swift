@@ -2,7 +2,9 @@
 internal import CRedlockOpenSSL
 internal import RedlockPlatform
 
-let libsslLibrary = unsafe DynamicLibrary(redlock_libssl(), package: "libssl3") { unsafe redlock_libssl_load(&$0) }
+let libsslLibrary = unsafe DynamicLibrary(redlock_libssl(), package: InstallAdvice.openSSLPackage) {
+    unsafe redlock_libssl_load(&$0)
+}
 
 /// The functions of libssl. Use them only if the library has no failure.
 var libssl: redlock_libssl { libsslLibrary.functions }
