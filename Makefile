@@ -32,7 +32,7 @@ export PREFIX DESTDIR
 export SWIFT_DETERMINISTIC_HASHING = 1
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help api bench budget build-trait-tests charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-sim sanitize sim lint model mutants uninstall
+.PHONY: help api bench budget build-trait-tests charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-sim sanitize sim lint macos model mutants uninstall
 help:
 	@echo "make redlock   build the command and the simulator, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
 	@echo "make install   install both programs, with manual pages and completions, below PREFIX (/usr/local)"
@@ -57,7 +57,8 @@ help:
 	@echo "make charts    draw the charts of the documentation anew, with the simulator"
 	@echo "make model     check the rules, and broken variants of them, in a model for spin (installs spin if it is missing)"
 	@echo "make docs      the pages of the API; fails on a public symbol without documentation"
-	@echo "make lint      check the format, the size of the project, the links of its pages, and calls that macOS lacks"
+	@echo "make lint      check the format, the size of the project, and the links of its pages"
+	@echo "make macos     type-check the library, the command and the API tests for macOS (installs what is missing)"
 
 demo:
 	@.ci/needs
@@ -157,6 +158,9 @@ lint:
 	@.ci/throttled
 	@.ci/size
 	@.ci/links
+
+macos:
+	@NEEDS=macos .ci/needs
 	@.ci/macos
 
 sim: redlock-sim
