@@ -1,16 +1,30 @@
+import RedlockHost
 import RedlockSimulation
 import RedlockTestSupport
 import Testing
 
 @Suite("Old failures", .throttled(.computation))
 struct RegressionTests {
+    /// A run that no longer reaches its situation usually keeps its verdict, so the verdict alone is not enough.
+    @Test("say what they guard, and expect more than a verdict")
+    func explained() throws {
+        let verdicts = ["held", "outside-guarantee"]
+        for path in Scenario.regressions {
+            let text = try #require(Folder.text(of: path))
+            let expectsMore = RunDescription.lines(in: text).contains { line in
+                line.name == "expect" && !verdicts.contains(line.value)
+            }
+            #expect(text.hasPrefix("# "), "\(path) must begin with a comment")
+            #expect(expectsMore, "\(path) needs an expectation beyond the verdict")
+        }
+    }
+
     /// Slow in a debug build: a run for each file.
     @Test("every regression scenario has its expected outcome")
     func replay() throws {
         #expect(!Scenario.regressions.isEmpty && !Scenario.names.isEmpty)
         for path in Scenario.regressions {
             let regression = try Scenario(named: path)
-            #expect(!regression.description.expectations.isEmpty, "\(path)")
             #expect(regression.check(regression.schedule.simulate()) == [], "\(path)")
         }
     }
