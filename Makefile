@@ -96,14 +96,15 @@ build-trait-tests:
 	@swift build --build-tests --quiet $(TESTED) $(SWIFT_FLAGS)
 
 # The builds without any package trait and with all of them.
-slow = guarantees
+selection = $(only_io)
 test-traits:
 	@.ci/step plain .ci/plain $(SWIFT_FLAGS)
 	@NEEDS=traits .ci/needs
-	@REDLOCK_TEST_SLOW=$(slow) .ci/step stores .ci/test $(TESTED) $(SWIFT_FLAGS)
+	@REDLOCK_TEST_SLOW=$(slow) .ci/step stores .ci/test $(selection) $(TESTED) $(SWIFT_FLAGS)
 
 # What `make test-all` adds to `make test`.
 test-rest: slow = all
+test-rest: selection =
 test-rest: test-traits
 	@SWIFT_FLAGS="$(only_io) $(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
 	@SWIFT_FLAGS="--filter RedlockStoreTests --filter RedlockIntegrationTests $(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey

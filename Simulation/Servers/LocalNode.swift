@@ -86,7 +86,8 @@ package final class LocalNode: Sendable {
         let command =
             launcher + ["redis-server"] + sentinelFile + ["--port", "\(port)", "--bind", "127.0.0.1", "--dir", folder]
             + ["--daemonize", "no", "--logfile", "\(folder)/log"] + durability.withLock { $0 } + options
-        let child = try ChildProcess(command)
+        // Linux shares the processors equally among sessions, so many servers with their own would starve this process.
+        let child = try ChildProcess(command, family: .ownGroup)
         reaper.started(child)
         let previous = process.withLock { process in
             defer { process = child }

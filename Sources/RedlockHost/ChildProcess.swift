@@ -81,15 +81,17 @@ package final class ChildProcess: Sendable {
         self.id = id
     }
 
-    /// Starts a program in a session of its own.
+    /// Starts a program, by default in a session of its own.
     ///
     /// - Parameters:
     ///   - input: The descriptor that becomes its standard input; nil for `/dev/null`. The same applies to the other
     ///     streams.
     package convenience init(
-        _ arguments: [String], input: Int32? = nil, output: Int32? = nil, errors: Int32? = nil
+        _ arguments: [String], input: Int32? = nil, output: Int32? = nil, errors: Int32? = nil,
+        family: Family = .ownSession
     ) throws(SpawnError) {
         var conditions = Conditions()
+        conditions.family = family
         conditions.input = input.map { .descriptor($0) } ?? .null
         conditions.output = output.map { .descriptor($0) } ?? .null
         conditions.errors = errors.map { .descriptor($0) } ?? .null

@@ -9,11 +9,6 @@ import Testing
 
 @Suite("redlock admin forget-counters", .throttled(.servers))
 struct ForgetCountersTests {
-    private enum Limit {
-        static let ofClocks: Int64 = 1 << 52
-        static let highest: Int64 = (1 << 52) + (1 << 51)
-    }
-
     @Test("forget-counters deletes old counters on each node, and the next token is higher on any clock")
     func forgetting() async throws {
         let cluster = try await startCluster(nodes: 3)

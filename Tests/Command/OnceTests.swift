@@ -25,7 +25,7 @@ struct OnceTests {
         let second = try await run(slot)
         #expect(second.status == .exited(77) && second.lines.isEmpty, "\(second.lines)")
         #expect(try await run(slot + ["--once-ok"]).status == .exited(0))
-        #expect(try await run(slot + ["--json"]).lines.last?.contains(#""event":"alreadyDone""#) == true)
+        #expect(try await run(slot + ["--json"]).lines.joined().contains(#""event":"alreadyDone""#))
         #expect(try await run(["--once", "2026-12-02"]).lines == ["job 2026-12-02"])
     }
 

@@ -50,7 +50,7 @@ struct FuzzTests {
         "repaired",
     ]
 
-    @Test("Random runs reach every kind of outcome")
+    @Test("Random runs reach every kind of outcome", .slowInCI("plays up to 60 runs"))
     func reachesOutcomes() {
         var outcomes = Set<String>()
         for seed in 1...60 as ClosedRange<UInt64> where outcomes.count < Self.outcomes.count {

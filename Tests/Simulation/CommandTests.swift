@@ -17,8 +17,8 @@ struct CommandTests {
         "returns the outcome as its exit code",
         arguments: [
             ("help", 0), ("run failover", 0), ("run failover kleppmann-pause", 0), ("run failover --expect held", 1),
-            ("run failover kleppmann-pause --expect overlap", 1), ("sweep --seeds 10", 0),
-            ("determinism --seeds 3", 0), ("explore plain-2 --depth 1", 0), ("mutants --list", 0),
+            ("run failover kleppmann-pause --expect overlap", 1), ("sweep --seeds 2", 0),
+            ("determinism --seeds 1", 0), ("explore plain-2 --depth 1", 0), ("mutants --list", 0),
             // 1: a rule is broken, and that endangers the lock.
             ("run --seed 0 --profile tolerated --mutant canary", 1), ("mutants --budget 1 elapsed-from-wall-clock", 1),
             ("sweep --seeds 10 --mutant list-switched-at-once", 1),

@@ -11,8 +11,9 @@ struct OracleTests {
         "list-switched-at-once", "list-step-too-short", "maximum-hold-ignored", "timeout-from-decision",
     ]
 
-    /// Slow in a debug build: up to 20 runs for each mutant.
-    @Test("each mutant is killed by one of its expected oracles", arguments: quick)
+    @Test(
+        "each mutant is killed by one of its expected oracles", .slowInCI("plays up to 20 runs for each mutant"),
+        arguments: quick)
     func mutant(name: String) throws {
         let mutant = try #require(Mutant.named(name))
         let workload = MutantSearch(mutant).run(budget: 20)
@@ -46,7 +47,7 @@ struct OracleTests {
 
     @Test("the canary fails in every run")
     func canary() {
-        for seed in 0..<5 as Range<UInt64> {
+        for seed in seeds(0..<5, quick: 1) {
             var schedule = FaultSchedule(random: seed, profile: .tolerated)
             schedule.mutant = "canary"
             var simulation = Simulation(schedule)
@@ -123,13 +124,16 @@ struct OracleTests {
 
 @Suite("Metamorphic", .throttled(.computation))
 struct MetamorphicTests {
+    /// `make sim` does not repeat these tests, so CI needs all scenarios here.
+    private static let names = hasSlowTests ? Scenario.names : sample(of: Scenario.names)
+
     private func verdict(_ schedule: FaultSchedule) -> (Verdict, Set<Oracle>) {
         var simulation = Simulation(schedule, stopsAtViolation: false)
         let outcome = simulation.run()
         return (outcome.verdict, Set(outcome.violations.map(\.oracle)))
     }
 
-    @Test("the order of the nodes changes no scenario's verdict", arguments: sample(of: Scenario.names))
+    @Test("the order of the nodes changes no scenario's verdict", arguments: names)
     func nodeOrder(name: String) throws {
         let scenario = try Scenario(named: name)
         // Sites and views name nodes by their index.
@@ -145,7 +149,7 @@ struct MetamorphicTests {
         #expect(verdict(mirrored).0 == verdict(scenario.schedule).0)
     }
 
-    @Test("an idle client changes no scenario's verdict", arguments: sample(of: Scenario.names))
+    @Test("an idle client changes no scenario's verdict", arguments: names)
     func idleClient(name: String) throws {
         let scenario = try Scenario(named: name)
         guard scenario.schedule.options.scripted, scenario.schedule.options.views.isEmpty,

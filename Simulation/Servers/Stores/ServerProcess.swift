@@ -68,7 +68,7 @@ package final class ServerProcess: Sendable {
                 if (try? BlockingClient(port: port)) != nil, answers() { return }
             } else {
                 let child = try ChildProcess(
-                    Self.launcher + wrapper.withLock { $0 } + command, output: log, errors: log)
+                    Self.launcher + wrapper.withLock { $0 } + command, output: log, errors: log, family: .ownGroup)
                 reaper.started(child)
                 let last = process.withLock { process in
                     defer { process = child }

@@ -26,7 +26,7 @@ struct JobWeekTests {
     /// CI simulates six hours. For a week, run `REDLOCK_TEST_JOB_DAYS=7 REDLOCK_TEST_SLOW=all swift test --filter JobWeekTests`.
     @Test(
         "across crashes and deploys, job runs never overlap, and each is done once, fails or is skipped",
-        .slowGuarantee("simulates hundreds of runs"))
+        .slowInCI("simulates hundreds of runs"))
     func week() async throws {
         let days = unsafe getenv("REDLOCK_TEST_JOB_DAYS").flatMap { unsafe Int64(String(cString: $0)) }
         let minutes = days.map { $0 * 1_440 } ?? 360

@@ -130,7 +130,7 @@ struct FencingTests {
 
     @Test(
         "A node that reports a false fencing counter loses only its vote, and tokens stay valid",
-        arguments: [(Int64(1) << 53) - 2, Limit.highest - 1, .max])
+        arguments: [(Int64(1) << 53) - 2, highestToken - 1, .max])
     func lyingNode(number: Int64) async throws {
         let cluster = try await startCluster(nodes: 3)
         let liars = try (0..<2).map { _ in try HostileServer(.reports(number: number)) }

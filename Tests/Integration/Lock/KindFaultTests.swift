@@ -9,7 +9,7 @@ import Testing
 /// All kinds of locks, in several processes, while nodes fail.
 @Suite(
     "Locks of all kinds while nodes fail", .timeLimit(.minutes(10)),
-    .slowGuarantee("each fault lasts while eight processes lock"), .throttled(.servers))
+    .slowInCI("each fault lasts while eight processes lock"), .throttled(.servers))
 struct KindFaultTests {
     @Test("Eight processes with all lock kinds and a textbook Redlock client never conflict under faults")
     func chaos() async throws {

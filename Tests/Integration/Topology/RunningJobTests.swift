@@ -34,7 +34,7 @@ struct RunningJobTests {
 
     @Test(
         "In each documented server event, a running job keeps its lock and no second job starts",
-        .slowGuarantee("each event begins a quarantine"))
+        .slowInCI("each event begins a quarantine"))
     func keepsItsLock() async throws {
         try await withThrowingDiscardingTaskGroup { group in
             for event in Event.allCases { group.addTask { try await run(through: event) } }

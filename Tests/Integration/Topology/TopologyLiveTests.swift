@@ -8,7 +8,7 @@ import Testing
 
 /// `REDLOCK_TEST_FAULTS=70` makes each run take about ten minutes.
 @Suite(
-    "Contention during failovers and slot moves", .slowGuarantee("each fault is followed by a quarantine"),
+    "Contention during failovers and slot moves", .slowInCI("each fault is followed by a quarantine"),
     .throttled(.servers))
 struct TopologyLiveTests {
     private static let ttl = Duration.seconds(4)
