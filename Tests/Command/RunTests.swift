@@ -25,6 +25,7 @@ struct RunTests {
     @Test("A missing command exits with 127, one that cannot be executed with 126, and neither leaves a key")
     func notExecutable() async throws {
         let cluster = try await startCluster(nodes: 1)
+        // With a folder in PATH that this user may not search, the error would be a missing permission.
         let missing = try await CLI.run(
             ["run", "r", "--", "no-such-command-here"], on: cluster.urls, environment: ["PATH=/usr/bin"])
         #expect(missing.status == .exited(127))

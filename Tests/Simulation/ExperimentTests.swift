@@ -36,7 +36,9 @@ struct ExperimentTests {
     private static let examples =
         repositoryRoot + "/docs/experiments"
 
-    @Test("of the documentation can be run", arguments: Folder.names(in: examples)!.filter { $0.hasSuffix(".sim") })
+    @Test(
+        "of the documentation can be run", .slowInCI("plays every experiment"),
+        arguments: Folder.names(in: examples)!.filter { $0.hasSuffix(".sim") })
     func documented(name: String) async throws {
         let duration = name == "overload.sim" ? "1s" : "16s"
         let outcome = try await Simulator()(

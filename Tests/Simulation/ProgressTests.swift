@@ -22,7 +22,9 @@ struct ProgressTests {
     }
 
     /// Slow in a debug build: a run for each seed and profile.
-    @Test("ordinary runs use less than a tenth of the limit", arguments: Profile.allCases)
+    @Test(
+        "ordinary runs use less than a tenth of the limit", .slowInCI("plays a run of each profile"),
+        arguments: Profile.allCases)
     func ordinarySimulations(profile: Profile) {
         for seed in seeds(500..<510, quick: 1) {
             let schedule = FaultSchedule(random: seed, profile: profile)

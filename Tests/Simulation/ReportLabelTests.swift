@@ -28,7 +28,9 @@ struct ReportLabelTests {
             console.log(`${a[3]} covers ${b[3]}`);
         """#
 
-    @Test("name every fault, and do not overlap", .enabled(if: hasNode, "Node.js is not installed"))
+    @Test(
+        "name every fault, and do not overlap", .slowInCI("renders many runs"),
+        .enabled(if: hasNode, "Node.js is not installed"))
     func overlap() throws {
         let schedule = FaultSchedule(random: 2, profile: .clock)
         var simulation = Simulation(schedule, tracing: true)

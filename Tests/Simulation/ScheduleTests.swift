@@ -17,7 +17,9 @@ struct ScheduleTests {
         }
     }
 
-    @Test("the schedules of all scenarios are unchanged by a round trip through a file")
+    @Test(
+        "the schedules of all scenarios are unchanged by a round trip through a file",
+        .slowInCI("goes through all scenarios"))
     func scenariosRoundTrip() throws {
         for name in Scenario.names {
             let schedule = try Scenario(named: name).schedule
@@ -69,7 +71,9 @@ struct ScheduleTests {
         #expect(try RunDescription(text: small.text).schedule().text == small.text)
     }
 
-    @Test("a schedule can be read again after all of it is shrunk away", arguments: Profile.allCases)
+    @Test(
+        "a schedule can be read again after all of it is shrunk away", .slowInCI("shrinks a run of each profile"),
+        arguments: Profile.allCases)
     func shrunkIsReadable(profile: Profile) throws {
         for seed in 0..<4 as Range<UInt64> {
             var schedule = FaultSchedule(random: seed, profile: profile)

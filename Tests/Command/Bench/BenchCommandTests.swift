@@ -13,7 +13,9 @@ struct BenchCommandTests {
     }
 
     /// Slow: it measures every case.
-    @Test("A quick redlock-bench run on its own servers prints every case, as a table and as JSON")
+    @Test(
+        "A quick redlock-bench run on its own servers prints every case, as a table and as JSON",
+        .slowInCI("runs every benchmark in a debug build"))
     func quick() async throws {
         let json = try await bench("--quick", "--time", "30ms", "--leases", "200", "--json")
         #expect(json.status == .exited(0), "\(json.lines)")

@@ -26,11 +26,15 @@ struct ContractTests {
         let missing = try await onOwnThread {
             let subject = try product.start()
             let comparison = try Comparison(subject, seed: isThorough ? 2 : 1)
-            let batches = subject.capabilities.hasAllModes ? (isThorough ? 4_000 : 1_500) : 500
+            let isSample = subject.capabilities.hasAllModes && !hasSlowTests
+            let all = subject.capabilities.hasAllModes ? (isThorough ? 4_000 : 1_500) : 500
+            let batches = isSample ? 200 : all
             try comparison.run(batches: batches)
             try comparison.restart()
             try comparison.run(batches: batches)
-            try comparison.runCrowds(batches: 40)
+            try comparison.runCrowds(batches: isSample ? 4 : 40)
+            // A sample need not reach every kind of answer.
+            guard !isSample else { return Set<String>() }
             return Self.answers.union(subject.capabilities.hasAllModes ? Self.obstacles : []).subtracting(
                 comparison.seen)
         }

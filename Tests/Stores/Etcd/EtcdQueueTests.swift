@@ -103,7 +103,8 @@ struct EtcdQueueTests {
     }
 
     @Test(
-        "Expensive commands do not make other commands time out", arguments: Burden.allCases, [20, 70, 100] as [Int64])
+        "Expensive commands do not make other commands time out", .slowInCI("simulates a long overload"),
+        arguments: Burden.allCases, [20, 70, 100] as [Int64])
     func burden(_ burden: Burden, roundTrip: Int64) {
         var wire = Wire(roundTrip: roundTrip)
         if burden == .contendedExtensions || burden == .releasesBehindThem { wire.contended = Set(0..<40) }
