@@ -5,7 +5,8 @@
 //     Renewals count normally.
 //  3. An attempt that takes longer than QUARANTINE less drift fails.
 //
-// A vote counts only if its round began within CONFIRMATION after the server was last known not to be replaced.
+// A vote counts only if its round began within CONFIRMATION after the server was last known not to be replaced. The limit of
+// an attempt counts from that confirmation too.
 //
 // Exclusion fails when an attempt is won during another lease. So the model follows one lease, the HOLDER's, with any number of
 // renewals, and one attempt, the RIVAL's. Either may begin first. The keys of other attempts could only cause refusals, which are
@@ -53,6 +54,13 @@
 #define ATTEMPT_LIMIT (QUARANTINE - DRIFT)
 #endif
 
+// Otherwise a successor's quarantine that began before the attempt would end before the attempt must, and both servers would grant.
+#ifdef LATE_GRANT_COUNTS
+#define LIMIT_HERE ATTEMPT_LIMIT
+#else
+#define LIMIT_HERE (ATTEMPT_LIMIT - here.age)
+#endif
+
 #ifdef NO_CONFIRMATION
 #define IS_CONFIRMED(s) true
 #else
@@ -63,19 +71,11 @@
 //
 // The rule is enough only if a deposed primary renews and does not grant, as when a server is confirmed after its grant. The model
 // assumes that by default. DEPOSED_GRANTS is the rule as it stands above, and has two holders outside the exception.
-// AMENDED adds two conditions, and the name of a gap removes one again. They are enough for one failover, but not for two in a row.
+// AMENDED adds a condition. That is enough for one failover, but not for two in a row.
 #if defined(DEPOSED_GRANTS) || defined(AMENDED)
 #define GRANT_COUNTS true
 #else
 #define GRANT_COUNTS !here.deposed
-#endif
-
-// The successor's quarantine began before the attempt, and so ends before the attempt must. Then both servers grant.
-// The amendment counts the limit of an attempt from the confirmation of each server that grants, too.
-#if defined(AMENDED) && !defined(GAP_LATE_GRANT)
-#define LIMIT_HERE (ATTEMPT_LIMIT - here.age)
-#else
-#define LIMIT_HERE ATTEMPT_LIMIT
 #endif
 
 // The holder renews on the successor, while its key expires on the old primary, which then grants. No data need be lost.
