@@ -40,22 +40,23 @@ extension Redlock {
         /// docs/guarantees.md says how late a jump is noticed.
         public var watchesClocks = true
 
-        /// How long a node may take to answer before its vote counts as failed. Default 500 ms; 1 ms to 1 minute.
+        /// How long a node may take to answer before it counts as late. Default 500 ms; 1 ms to 1 minute.
         ///
-        /// It limits how long an attempt takes if a majority of nodes is silent. A silent minority costs no time. Keep
-        /// it small compared with the TTL. The default suits a node in another region, and a busy machine.
+        /// A late node gets no new attempts until it has caught up, but its answers still count. A call that depends on late nodes
+        /// waits for six times this time, up to 3 s, and never for less than this time itself. Automatic renewals wait for as long as
+        /// the lease is valid. So a slow server needs no higher value. Lower it to make requests fail sooner in an outage.
         ///
         /// The time is for one round trip. If the list has a SQL server, a command may take three times as long, because it waits
         /// for the transaction under way. With etcd it may take four times as long.
         ///
-        /// The silence timeout is ten times this, and at least 1 s. If a node leaves a command unanswered for that
-        /// long, the client closes the connection and connects again. It does so at once if the node answers on a new connection.
+        /// The silence timeout is ten times this, and at least 3 s. If a node leaves a command unanswered for that
+        /// long, the client closes the connection and connects again. It does so sooner if the node answers on a new connection.
         public var nodeTimeout: Duration = .milliseconds(500)
 
         /// How long each try to connect and sign in may take. Default 2 s; 1 ms to 1 minute. A SQL server gets at least 10 s.
         ///
-        /// Requests of a new client wait for its first try, and the ``nodeTimeout`` begins after that. When the nodes
-        /// stop answering, requests wait this long for them to come back. After that they fail at the end of their own wait.
+        /// Requests of a new client wait for its first try, and the ``nodeTimeout`` begins after that. When connections
+        /// end, requests wait this long for the nodes to come back; when nodes hang, 3 s longer. After that they fail at the end of their own wait.
         ///
         /// Keep it below the ``quarantine``: a holder whose try hangs cannot reach the next primary meanwhile.
         public var connectTimeout: Duration = .seconds(2)
@@ -205,8 +206,9 @@ extension Redlock.Configuration {
         var parameters = Parameters(nodes: nodes)
         parameters.nodeTimeout = Nanoseconds(nodeTimeout)
         parameters.connectTimeout = Nanoseconds(connectTimeout)
-        // The timeout is long enough for a node that is only slow, and short enough for a network that drops packets.
-        parameters.silenceTimeout = max(Nanoseconds(nodeTimeout) * 10, .seconds(1))
+        // The timeout is long enough for a node that is only slow, and short enough for a network that drops packets. It must not cut a
+        // reclaim short.
+        parameters.silenceTimeout = max(Nanoseconds(nodeTimeout) * 10, QuarantineTimes.standard.shortest)
         parameters.driftPartsPerMillion = Int64((driftFactor * 1_000_000).rounded(.up))
         parameters.retryDelay = Nanoseconds(retryDelay)
         parameters.retryJitter = Nanoseconds(retryJitter)

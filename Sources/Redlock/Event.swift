@@ -49,6 +49,9 @@ extension Redlock {
             public static let dropped = Kind(rawValue: "dropped")
             /// The lease was released.
             public static let released = Kind(rawValue: "released")
+            /// The lease has ended, but no quorum has confirmed its release. The client repeats the release while it runs. Until that succeeds
+            /// or the TTL is over, other clients may find the lock held.
+            public static let releaseFailed = Kind(rawValue: "releaseFailed")
             /// An attempt at ``Event/run`` began in this process.
             public static let runStarted = Kind(rawValue: "runStarted")
             /// The run is done. ``Event/code`` is `notRemembered` if too few nodes have recorded that.
@@ -73,9 +76,9 @@ extension Redlock {
             /// - The node answers, but gives no locks (the password, too many clients, a replica, a Sentinel).
             /// - The node answers that it is not ready.
             public static let nodeDisconnected = Kind(rawValue: "nodeDisconnected")
-            /// A node has left commands unanswered for longer than the node timeout.
+            /// A node is slow or hangs: a command is unanswered after the node timeout. Reported once until ``nodeAnswers`` or a reconnect.
             public static let nodeStalled = Kind(rawValue: "nodeStalled")
-            /// A stalled node has answered.
+            /// A slow node answers in time again. No answer was late for ten node timeouts.
             public static let nodeAnswers = Kind(rawValue: "nodeAnswers")
             /// A node grants no new lock for ``Event/remaining``, because it may have lost locks that it granted.
             /// ``Event/reason`` says why. See ``Configuration/quarantine`` and ``Configuration/watchesClocks``.
@@ -123,7 +126,7 @@ extension Redlock {
         public var position = 0
         /// The time since the request, in ``Kind/acquired``, ``Kind/retry`` and ``Kind/refused``.
         public var waited: Duration?
-        /// The time since the grant, in ``Kind/released`` and ``Kind/lost``. A release counts when a quorum has confirmed it.
+        /// The time since the grant, in ``Kind/released``, ``Kind/releaseFailed`` and ``Kind/lost``. A release counts when a quorum has confirmed it.
         public var held: Duration?
         /// The endpoint of the node; nil except in events about a node and in repairs.
         public var node: String?

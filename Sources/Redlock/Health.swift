@@ -5,7 +5,7 @@ extension Redlock {
     public struct Health: Hashable, Sendable {
         /// How many nodes are in the list, or in both lists together.
         public let nodes: Int
-        /// How many nodes vote now: they are connected, accept writes, and have at most 3 s of a quarantine left.
+        /// How many nodes vote now: they are connected, accept writes, answer within 3 s, and have at most 3 s of a quarantine left.
         public let voting: Int
         /// How many votes a lock needs: more than half of the nodes.
         public let quorum: Int
@@ -17,13 +17,13 @@ extension Redlock {
         public let leases: Int
         /// How many callers wait for a lock. A call of `lead` also counts while it pauses between two terms.
         public let waiting: Int
-        /// How many releases are kept for nodes that are away. They are sent when the nodes are back.
+        /// How many releases are kept to be sent again, because a node was away or has refused them.
         public let owedReleases: Int
     }
 
     /// The state of this client now.
     ///
-    /// It sends each connected node a write that changes nothing. So it takes one round trip, and at most the node timeout.
+    /// It sends each connected node a write that changes nothing. So it takes one round trip, and at most 3 s by default.
     ///
     /// With ``Configuration/partitions``, the votes are those of the worst partition, and the first call connects all of them.
     public var health: Health {
@@ -64,6 +64,10 @@ extension Driver {
         var trial = AdminRequest.trialWrite
         trial.nodes = await health().voting
         let answers = await adminRequest(trial)
-        return await health(refusing: NodeSet(first: answers.count).filter { !answers[$0].isSuccess })
+        // The engine knows for how long a late node has been silent.
+        let refusing = NodeSet(first: answers.count).filter {
+            !answers[$0].isSuccess && answers[$0].failure != .timedOut
+        }
+        return await health(refusing: refusing)
     }
 }

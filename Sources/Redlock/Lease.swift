@@ -189,7 +189,7 @@ extension Redlock.Lease {
     ///
     /// - Parameter ttl: 10 ms to 24 hours; nil for the TTL that the lease was acquired with.
     /// - Returns: The new end of validity.
-    /// - Throws: ``RedlockError`` with the code `notExtended` if no quorum extended the lease (it stays valid until
+    /// - Throws: ``RedlockError`` with the code `notExtended` if no quorum extended the lease, by default within 3 s (it stays valid until
     ///   its previous end), `expired` if that end had passed, `lost` or `released` if the lease is over, or
     ///   `invalidArgument` for the TTL.
     @discardableResult
@@ -206,8 +206,9 @@ extension Redlock.Lease {
         return driver.clock.time(of: try outcome.get())
     }
 
-    /// Releases the lock on all nodes. Returns when a quorum confirmed the release, or when the node timeout has
-    /// passed. It never fails, even if the lease is over or was released before. Cancellation does not stop it.
+    /// Releases the lock on all nodes. Returns when a quorum confirmed the release, when too many nodes have failed, or after
+    /// 3 s by default. A release that has failed is repeated in the background; see ``Redlock/Event/Kind/releaseFailed``.
+    /// The call never throws, even if the lease is over or was released before. Cancellation does not stop it.
     ///
     /// If the release has to leave the rest of a minimum hold, it is repeated until a quorum has that, for one TTL at most.
     ///

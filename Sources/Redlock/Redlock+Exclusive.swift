@@ -6,8 +6,8 @@ extension Redlock {
     /// try await redlock.withLock("invoice:42", waitingUpTo: .seconds(30)) { _ in try await charge() }
     /// ```
     ///
-    /// If the lock cannot be kept, `body` is cancelled before it expires, so `body` must respond to cancellation. A reconnect and a quarantine
-    /// do not count towards `wait`: by default, the answer comes at most 8 s after it. For fencing tokens, readers and semaphores, see
+    /// If the lock cannot be kept, `body` is cancelled before it expires, so `body` must respond to cancellation. A stall, a reconnect and a quarantine
+    /// do not count towards `wait`: by default, the answer comes at most 11 s after it. For fencing tokens, readers and semaphores, see
     /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///
     /// - Parameters:

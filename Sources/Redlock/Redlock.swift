@@ -162,9 +162,9 @@ extension Redlock {
     /// If the lease cannot be kept, `body` is cancelled before the validity ends, ``Configuration/lossMargin`` ahead. So `body` must respond to
     /// cancellation. The function then throws `lost`, whatever `body` returned or threw. It does so too if the release finds the lock gone.
     ///
-    /// A reconnect and a quarantine do not count towards `wait`, and cancellation ends both. So the answer comes at the latest after
-    /// `wait`, the ``Configuration/connectTimeout``, the ``Configuration/quarantine`` and one last attempt, which is no longer than that: by default
-    /// `wait` plus 8 s. Once the nodes have been away for longer than the connect timeout, calls fail at the end of `wait`.
+    /// A stall, a reconnect and a quarantine do not count towards `wait`, and cancellation ends them. By default, the answer comes at most
+    /// 11 s after `wait`: 5 s for nodes that hang, the ``Configuration/quarantine``, and one last attempt of 3 s. Once the nodes have hung
+    /// for 5 s, or have been away for the ``Configuration/connectTimeout``, calls fail at the end of `wait`.
     ///
     /// `body` runs on the caller's actor, with the caller's task-local values, priority and executor preference. If the lease is over before
     /// `body` can start, because this process was paused, the function waits for the lock again until the same deadline.

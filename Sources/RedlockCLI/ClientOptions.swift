@@ -14,8 +14,10 @@ enum ClientOptions {
         NodeOptions.options
         + [
             quarantine,
-            Option("node-timeout", value: .text("TIME"), help: "time for an answer (500ms)").orVariable(
+            Option("node-timeout", value: .text("TIME"), help: "after which a node counts as late (500ms)").orVariable(
                 "REDLOCK_NODE_TIMEOUT"),
+            Option("connect-timeout", value: .text("TIME"), help: "time to connect and sign in (2s)").orVariable(
+                "REDLOCK_CONNECT_TIMEOUT"),
         ].under(NodeOptions.heading)
     static let holder = Option("holder", value: .text("TEXT"), help: "name on the nodes, after host and process")
     /// Thirty years.
@@ -27,8 +29,9 @@ enum ClientOptions {
         configuration.workload = .job
         if let time = try arguments.time("node-timeout", Redlock.Configuration.nodeTimeoutLimits) {
             configuration.nodeTimeout = time
-            // A handshake takes several round trips.
-            configuration.connectTimeout = min(max(configuration.connectTimeout, time * 4), .seconds(60))
+        }
+        if let time = try arguments.time("connect-timeout", Redlock.Configuration.nodeTimeoutLimits) {
+            configuration.connectTimeout = time
         }
         configuration.tls = try NodeOptions.tls(arguments)
         configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []

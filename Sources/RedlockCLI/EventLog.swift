@@ -25,6 +25,8 @@ struct EventLog: Sendable {
 
     let format: Format
     private let wait: Locked<Wait>
+    /// Whether the last lock was lost. That its release has failed too is then no news.
+    private let isLost = Locked(false)
 
     /// - Parameter isEndless: Whether the program waits for the lock without a limit.
     init(format: Format, isEndless: Bool = false) {
@@ -83,6 +85,10 @@ struct EventLog: Sendable {
         case .atRisk:
             Console.complain(
                 "redlock: lock '\(event.resource ?? "")' is at risk: \(event.reason)\(event.votes.failuresText)")
+        case .acquired, .lost: isLost.withLock { $0 = event.kind == .lost }
+        case .releaseFailed where !isLost.withLock({ $0 }):
+            Console.complain(
+                "redlock: lock '\(event.resource ?? "")' may stay held until its TTL ends: \(event.reason)")
         case .recovered: Console.complain("redlock: lock '\(event.resource ?? "")' is no longer at risk")
         case .sameServer, .nodeEvicts, .nodeUnverified:
             // The set-up has a mistake, and is less safe than it seems.

@@ -8,7 +8,7 @@ import RedlockRedis
 /// The client of subcommands that inspect locks and acquire none.
 struct ReadOnlyClient {
     static let options: [Option] =
-        [Option("timeout", value: .text("TIME"), help: "how long to wait for a node (1s; SQL dials 10s)")]
+        [Option("timeout", value: .text("TIME"), help: "how long to wait for a node (3s; SQL dials 10s)")]
         + NodeOptions.options
 
     private static let timeoutLimits: ClosedRange<Duration> = .milliseconds(10) ... .seconds(60)
@@ -19,7 +19,7 @@ struct ReadOnlyClient {
 
     private init(_ arguments: Arguments) throws {
         var configuration = Redlock.Configuration()
-        configuration.nodeTimeout = try arguments.time("timeout", Self.timeoutLimits) ?? .seconds(1)
+        configuration.nodeTimeout = try arguments.time("timeout", Self.timeoutLimits) ?? .seconds(3)
         configuration.connectTimeout = configuration.nodeTimeout
         configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []
         keySpaces = try NodeOptions.keySpaces(arguments)

@@ -102,8 +102,6 @@ enum TicketCommands {
             throw UsageError("invalid ticket; give the line that `redlock acquire` printed")
         }
         var configuration = try ClientOptions.configuration(arguments)
-        // The nodes have to be connected first, and there is one attempt.
-        if !arguments.has("node-timeout") { configuration.nodeTimeout = .seconds(1) }
         // No attempt outlasts the shortest quarantine, which a slow dial would. A ticket sets no key, so a longer one costs nothing.
         configuration.automaticQuarantine.shortest = configuration.automaticQuarantine.job
         let prefix = ticket.keyPrefix

@@ -37,21 +37,56 @@ package struct AdminRequest: Sendable {
 }
 
 /// The admin requests that wait for answers. There are few at a time.
+///
+/// A request waits for late nodes until the patience ends, but only for one more node timeout once a quorum has answered.
 struct AdminRequests: Sendable {
-    private var open: [(id: AdminRequestID, endsAtQuorum: Bool, nodes: [AdminRequest.Answers])] = []
+    private struct Open {
+        let id: AdminRequestID
+        let endsAtQuorum: Bool
+        var nodes: [AdminRequest.Answers]
+        var late = NodeSet()
+        var patienceEnd = Instant.distantFuture
+
+        var unanswered: NodeSet { NodeSet(first: nodes.count).filter { nodes[$0].missing > 0 } }
+        var succeeded: NodeSet { NodeSet(first: nodes.count).filter { nodes[$0].isSuccess } }
+        var deadline: Instant { unanswered.subtracting(late).isEmpty ? patienceEnd : .distantFuture }
+
+        mutating func record(_ vote: Vote, answer: Answer?, from node: Int, at context: borrowing Context) {
+            let timeout = context.parameters.nodeTimeout
+            nodes[node].at = context.now
+            guard !vote.isLate else {
+                late.insert(node)
+                patienceEnd = min(patienceEnd, context.now + (context.policy.patience - timeout))
+                return
+            }
+            nodes[node].missing -= 1
+            if let answer {
+                nodes[node].all.append(answer)
+            } else if case .failed(let failure) = vote, nodes[node].failure == nil {
+                nodes[node].failure = failure
+            }
+            if context.policy.quorum.isMet(by: succeeded) { patienceEnd = min(patienceEnd, context.now + timeout) }
+        }
+    }
+
+    private var open: [Open] = []
+
+    var deadline: Instant { open.reduce(.distantFuture) { min($0, $1.deadline) } }
 
     mutating func begin(_ adminRequest: AdminRequest, id: AdminRequestID, effects: inout Effects) {
         precondition(!open.contains { $0.id == id }, "an admin request has a name of its own")
         precondition(!adminRequest.commands.isEmpty, "an admin request without a question has no end")
         let unanswered = AdminRequest.Answers(at: effects.now, missing: adminRequest.commands.count)
-        open.append((id, adminRequest.endsAtQuorum, Array(repeating: unanswered, count: effects.nodes.all.count)))
+        let nodes = Array(repeating: unanswered, count: effects.nodes.all.count)
+        open.append(Open(id: id, endsAtQuorum: adminRequest.endsAtQuorum, nodes: nodes))
         var failures: [NodeFailure] = []
         for command in adminRequest.commands {
             let sent = effects.nodes.broadcast(
                 command, to: adminRequest.nodes ?? effects.nodes.all, purpose: .adminRequest(id), into: &effects.batch)
-            failures += effects.nodes.all.subtracting(sent.asked).map { node in
-                sent.failed.first { $0.node == node } ?? (node, .unreachable("not connected"))
+            let unasked = effects.nodes.all.subtracting(sent.asked).filter { node in
+                !sent.failed.contains { $0.node == node }
             }
+            failures += sent.failed + unasked.map { ($0, .unreachable("not connected")) }
         }
         for (node, failure) in failures {
             record(.failed(failure), answer: nil, from: node, id: id, into: &effects.batch)
@@ -61,19 +96,19 @@ struct AdminRequests: Sendable {
     /// Counts an answer, or the failed vote in its place, and answers the caller after the last one.
     mutating func record(_ vote: Vote, answer: Answer?, from node: Int, id: AdminRequestID, into batch: inout Batch) {
         guard let index = open.firstIndex(where: { $0.id == id }), open[index].nodes[node].missing > 0 else { return }
-        open[index].nodes[node].missing -= 1
-        open[index].nodes[node].at = batch.now
-        if let answer {
-            open[index].nodes[node].all.append(answer)
-        } else if case .failed(let failure) = vote, open[index].nodes[node].failure == nil {
-            open[index].nodes[node].failure = failure
-        }
-        let nodes = open[index].nodes
-        let hasQuorum = batch.policy.quorum.isMet(by: NodeSet(first: nodes.count).filter { nodes[$0].isSuccess })
-        let hasAllAnswers = nodes.allSatisfy { $0.missing == 0 }
-        if hasAllAnswers || (open[index].endsAtQuorum && hasQuorum) {
-            batch.answer(.adminAnswered(id, open.remove(at: index).nodes))
-        }
+        open[index].record(vote, answer: answer, from: node, at: batch.context)
+        let hasQuorum = batch.policy.quorum.isMet(by: open[index].succeeded)
+        if open[index].unanswered.isEmpty || (open[index].endsAtQuorum && hasQuorum) { finish(index, into: &batch) }
+    }
+
+    mutating func handleTimer(_ batch: inout Batch) {
+        while let index = open.firstIndex(where: { $0.deadline <= batch.now }) { finish(index, into: &batch) }
+    }
+
+    private mutating func finish(_ index: Int, into batch: inout Batch) {
+        var request = open.remove(at: index)
+        for node in request.unanswered.intersection(request.late) { request.nodes[node].failure = .timedOut }
+        batch.answer(.adminAnswered(request.id, request.nodes))
     }
 
     static func answersAfterShutdown(nodes: Int, at now: Instant) -> [AdminRequest.Answers] {

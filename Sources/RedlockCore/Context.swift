@@ -29,7 +29,13 @@ final class Policy: Sendable {
     let confirmationLifetime: Nanoseconds
     /// The time between two regular probes of a server: 1 s by default.
     let probeInterval: Nanoseconds
+    /// The shortest time between two dials of a ``Confirmation``: 0.5 s by default.
+    let dialPause: Nanoseconds
     let longestAttempt: Nanoseconds
+    /// For how long a caller waits for the answers of late nodes: 3 s by default.
+    let patience: Nanoseconds
+    /// For how long after a node has stalled requests wait for it: the rest of the patience and one reconnect, 4.5 s by default.
+    let stallWait: Nanoseconds
 
     init(_ parameters: Parameters) {
         self.parameters = parameters
@@ -37,11 +43,21 @@ final class Policy: Sendable {
         times = parameters.quarantineTimes
         confirmationLifetime = times.reaction * 5 / 6
         probeInterval = times.reaction / 3
+        dialPause = times.reaction / 6
         longestAttempt = Rules.longestAttempt(parameters)
+        patience = Rules.patience(nodeTimeout: parameters.nodeTimeout)
+        stallWait =
+            parameters.reconnectWait > .zero ? patience - parameters.nodeTimeout + parameters.reconnectWait : .zero
     }
 
     func dialTimeout(of node: Int) -> Nanoseconds {
         max(parameters.connectTimeout, parameters.slowDials.nodes.contains(node) ? parameters.slowDials.timeout : .zero)
+    }
+
+    /// After this much silence, a new connection that answers replaces the open one: 1 s by default. SQL servers and etcd answer a new
+    /// connection while a slow commit blocks the open one, so they get the whole patience.
+    func silenceBeforeReplacement(of node: Int) -> Nanoseconds {
+        max(parameters.nodeTimeout * 2, probeInterval, parameters.unpipelined.contains(node) ? patience : .zero)
     }
 
     func retryDelay(random: UInt64) -> Nanoseconds {

@@ -40,7 +40,9 @@ extension Engine {
         guard census.queuesWithoutHead == 0 else { return .head }
         guard nodes.wantsSubscriptions == waiting.isListening else { return .demand }
         guard census.subscribed.allSatisfy({ nodes.isListening($0) }) else { return .subscriptions }
-        guard requests.backlog.isEmpty || !nodes.hasCapacity(policy, waitsForStalled: true) else { return .capacity }
+        // Time alone can only take capacity away.
+        let later = Context(now: .distantFuture, policy: policy)
+        guard requests.backlog.isEmpty || !nodes.hasCapacity(at: later, waitsForStalled: true) else { return .capacity }
         return checkRequests(against: census)
     }
 

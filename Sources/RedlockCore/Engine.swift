@@ -42,7 +42,7 @@ package struct Engine: Sendable {
     package var nextDeadline: Instant {
         mutating get {
             guard shutdown != .done else { return .distantFuture }
-            var next = min(requests.deadline, nodes.subscriptionsDeadline)
+            var next = min(min(requests.deadline, adminRequests.deadline), nodes.subscriptionsDeadline)
             for node in nodes.all {
                 next = min(next, nodes.deadline(of: node, isHolding: requests.isHolding, policy: policy))
             }
@@ -182,6 +182,7 @@ extension Engine {
         }
         effects.nodes.handleSubscriptionsTimer(&effects.batch)
         routeNodeEvents(effects: &effects)
+        adminRequests.handleTimer(&effects.batch)
         requests.handleTimer(effects: &effects)
     }
 }
@@ -268,8 +269,7 @@ extension Engine {
     package func health(at now: Instant, refusing: NodeSet = NodeSet()) -> Health {
         // Requests sit out a short quarantine, so it is no outage.
         let soon = policy.parameters.quarantines ? now + policy.times.reaction : now
-        let granting = nodes.granting(.request, by: soon, at: Context(now: now, policy: policy))
-        let voting = granting.filter(nodes.isResponsive).subtracting(refusing)
+        let voting = nodes.voting(by: soon, at: Context(now: now, policy: policy)).subtracting(refusing)
         let quorum = nodes.grantQuorum(for: .request, at: soon, policy: policy)
         return Health(
             voting: voting, hasQuorum: quorum.isMet(byOnly: voting),

@@ -9,7 +9,7 @@ package struct Health: Hashable, Sendable {
     package var leases: Int
     /// Requests that were neither granted nor refused.
     package var waiting: Int
-    /// Releases that nodes have not been sent because they are away.
+    /// Releases that are kept to be sent again.
     package var owedReleases: Int
     /// Commands of locks that nodes have been sent, for benchmarks. A server counts what its scripts call too.
     package var commands = 0

@@ -64,6 +64,8 @@ enum Purpose: Hashable, Sendable {
     /// Nobody counts its vote.
     case none
 
+    var isAdminRequest: Bool { if case .adminRequest = self { true } else { false } }
+
     var lock: LockID? {
         switch self {
         case .attempt(let lock, _), .raise(let lock, _, _), .extend(let lock, _), .repair(let lock, _),

@@ -120,6 +120,8 @@ package enum Report: Sendable {
     /// `held`: the time since the grant.
     case lost(LockID, Loss, held: Nanoseconds)
     case released(LockID, held: Nanoseconds)
+    /// No quorum has confirmed the release. It is repeated; see ``ReleaseRetries`` and ``OwedReleases``.
+    case releaseFailed(LockID, held: Nanoseconds)
     case connected(node: Int)
     /// Once for each outage, and once more for each change of its kind.
     case disconnected(node: Int, reason: String, retryAt: Instant)

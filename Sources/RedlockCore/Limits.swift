@@ -46,9 +46,11 @@ package enum Limits {
     /// Commands that wait for one node: unanswered, or queued until it is connected. Beyond this, votes fail at once.
     package static let commandsPerNode = 65_536
 
-    /// The least and the greatest ``InFlightLimit`` of a node, in commands. At a round trip of 50 ms, the greatest allows 40,000
+    /// The initial and the greatest ``InFlightLimit`` of a node, in commands. At a round trip of 50 ms, the greatest allows 40,000
     /// commands a second.
     package static let inFlightLimit = 64...2_048
+    /// The limit of a node that is overloaded, in commands.
+    static let lowestInFlightLimit = 4
 
     /// How long an attempt may wait for capacity at the nodes although its request has less time to wait, in node timeouts.
     package static let timeoutsInBacklog: Int64 = 4
@@ -62,6 +64,13 @@ package enum Limits {
     /// Releases kept for one node that cannot be reached. Beyond this the oldest release is dropped, and its key is
     /// left to its TTL.
     package static let owedReleasesPerNode = 65_536
+
+    /// The pauses before the repeats of a release that has failed. Together they outlast the default TTL.
+    package static let releaseRetryDelays: [Nanoseconds] = [1, 2, 4, 8, 16].map { .seconds($0) }
+    /// How many of those repeats a shutdown waits for.
+    static let releaseRetriesAtShutdown = 2
+    /// The ``ReleaseRetries`` of one node. Further keys are left to their TTL.
+    static let releaseRetries = 4_096
 
     /// Repairs of a lease between one round that was won and the next.
     package static let repairsPerRound = 8

@@ -5,7 +5,7 @@ package struct Parameters: Sendable {
     /// While the list of nodes changes: the nodes of the old list, and those of the new one. Empty for one list, which
     /// has all nodes.
     package var lists: [NodeSet] = []
-    /// How long a node may take to answer before its vote counts as failed.
+    /// How long a node may take to answer before it is late; see Patience.swift.
     package var nodeTimeout: Nanoseconds = .milliseconds(100)
     /// Nodes whose links send a command only after the answers to earlier ones. See ``Capabilities/isPipelined``.
     package var unpipelined = NodeSet()
@@ -17,7 +17,7 @@ package struct Parameters: Sendable {
     package var slowDials = (nodes: NodeSet(), timeout: Nanoseconds.zero)
     /// How long a connection with unanswered commands may stay silent before it is closed and dialled again.
     package var silenceTimeout: Nanoseconds = .seconds(2)
-    /// The least and the greatest ``InFlightLimit`` of a node, in commands. Only tests and the simulator change it.
+    /// The initial and the greatest ``InFlightLimit`` of a node, in commands. Only tests and the simulator change it.
     package var inFlightLimit = Limits.inFlightLimit
     /// By how much the rates of clocks may differ, in parts per million of the TTL.
     package var driftPartsPerMillion: Int64 = 10_000
@@ -35,6 +35,8 @@ package struct Parameters: Sendable {
     package var quarantineTimes = QuarantineTimes.standard
     /// For how long after a node has stopped answering requests wait for it; see ``Interruption``.
     package var reconnectWait = Nanoseconds.zero
+    /// Whether a shutdown waits for ``ReleaseRetries``. It must not if a test's clock stands still.
+    package var awaitsReleaseRetries = true
     /// Whether to watch the nodes' wall clocks.
     package var watchesClocks = false
     /// Whether to append ``Directive/report(_:)`` from the start.

@@ -34,6 +34,9 @@ package protocol NodeLinks: AnyObject {
     /// Signs in with these credentials from now on. A store that can do so signs in again on the open link for commands.
     func use(_ credentials: Secret, at node: Int)
 
+    /// Fetches new credentials if they can change, because the node has refused the present ones on another link.
+    func refreshCredentials(of node: Int)
+
     /// Starts to open the link for subscriptions.
     func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void)
     func stopListening(_ node: Int)
@@ -58,6 +61,7 @@ package protocol NodeLinks: AnyObject {
 
 extension NodeLinks {
     package func use(_ credentials: Secret, at node: Int) {}
+    package func refreshCredentials(of node: Int) {}
     package var deadline: Int64? { nil }
     package func handleTimer() {}
 }

@@ -66,8 +66,12 @@ package final class RenewingLinks: NodeLinks {
 
     /// Nothing waits for this link. So it does not wait for a closure either: if it is refused, the next dial has the result.
     package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
-        if nodes[node].source != nil, !nodes[node].isFetching { fetch(node) }
+        refreshCredentials(of: node)
         links.listen(node, handler)
+    }
+
+    package func refreshCredentials(of node: Int) {
+        if nodes[node].source != nil, !nodes[node].isFetching { fetch(node) }
     }
 
     package var deadline: Int64? { (nodes.compactMap(\.due) + [links.deadline].compactMap { $0 }).min() }

@@ -49,14 +49,14 @@ struct AdminRequestTests {
     }
 
     @Test(
-        "a hung or unreachable node delays an admin request by the node timeout at most"
+        "a hung or unreachable node delays an admin request by the patience at most"
     )
     func silence() throws {
         try play { script in
             script.disconnect(1)
             let adminRequest = script.adminRequest(.read([key]))
             script.serve(0)
-            script.advance(by: .milliseconds(99))
+            script.advance(by: .milliseconds(599))
             #expect(script.answers(adminRequest) == nil)
             script.advance(by: .milliseconds(1))
             let answers = try #require(script.answers(adminRequest))

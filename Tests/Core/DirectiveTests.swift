@@ -94,6 +94,7 @@ struct DirectiveTests {
             let lock = script.acquire()
             script.pause(for: .milliseconds(170))
             script.timer()
+            script.advance(by: .milliseconds(430))
             #expect(script.refusal(of: lock).map { $0.pause == nil } == true)
         }
     }

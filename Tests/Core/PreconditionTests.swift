@@ -34,7 +34,7 @@ struct PreconditionTests {
         all["a subscription connection ends once"] = { $0.listener.backOff(at: &$0.batch.context) }
         all["a command is repeated on its own connection"] = {
             _ = $0.session.resend(
-                .init(Command(asking: .clock), at: $0.batch.context), isLate: false,
+                .init(Command(asking: .clock), at: $0.batch.context),
                 at: $0.batch.context)
         }
         all["a node is disconnected before it is closed"] = {

@@ -94,7 +94,7 @@ struct ShutdownTests {
         }
     }
 
-    @Test("Silent nodes delay the shutdown by at most the node timeout")
+    @Test("Silent nodes delay the shutdown by at most the patience")
     func silentNodes() {
         play(nodes: 3) { script in
             let lock = script.hold()
@@ -102,7 +102,7 @@ struct ShutdownTests {
             script.release(lock)
             _ = script.takeAnswers()
             script.reply(0, .granted)
-            script.advance(by: .milliseconds(100) - Nanoseconds(1))
+            script.advance(by: .milliseconds(600) - Nanoseconds(1))
             #expect(script.takeAnswers() == [])
             script.advance(by: Nanoseconds(1))
             #expect(script.takeAnswers() == [.released(lock), .closed])
@@ -278,7 +278,7 @@ struct ShutdownTests {
             while script.dials(0) == 1 { script.advance(to: script.nextDeadline) }
             script.connected(0)
             #expect(script.unanswered(0).map(\.isRelease) == [true] && !script.isClosed)
-            if answers { script.serve(0) } else { script.advance(by: Parameters(nodes: 1).silenceTimeout) }
+            if answers { script.reply(0, .released) } else { script.advance(by: Parameters(nodes: 1).silenceTimeout) }
             #expect(script.isClosed)
         }
     }

@@ -137,7 +137,8 @@ struct MetamorphicTests {
     func nodeOrder(name: String) throws {
         let scenario = try Scenario(named: name)
         // Sites and views name nodes by their index.
-        guard !scenario.schedule.options.twoSites, scenario.schedule.options.views.isEmpty,
+        guard scenario.schedule.options.nodes > 1, !scenario.schedule.options.twoSites,
+            scenario.schedule.options.views.isEmpty,
             scenario.schedule.options.rollout == nil
         else { return }
         var mirrored = scenario.schedule

@@ -206,7 +206,7 @@ extension RunState {
     }
 
     private func obstacle(toReclaiming key: MissingKey, during quarantine: ClosedRange<Int64>) -> String? {
-        let delays = faults.map {
+        let delays = faults.filter { !$0.isSlight }.map {
             (fault: $0, length: $0.delay(between: key.holder, and: key.node, during: quarantine))
         }
         // A holder has time to spare, so a slight delay is no reason.
@@ -217,15 +217,19 @@ extension RunState {
         }
         if key.promise.isRepairRefused { return "the node had another client's key" }
         if key.grantedAt > quarantine.lowerBound { return "its attempt was still under way" }
-        let toReconnect = options.nodeTimeout(of: key.holder) + options.dialTimeout(ofNode: key.node)
-        let needed = max(clients[key.holder].quarantineTimes.reaction.count, toReconnect)
+        let reaction = clients[key.holder].quarantineTimes.reaction.count
+        let toReconnect = reaction / 6 + options.dialTimeout(ofNode: key.node)
+        let needed = max(reaction, toReconnect)
         return key.quarantine < needed ? "with its settings, noticing a loss can take \(Format.length(needed))" : nil
     }
 }
 
 extension Fault {
+    /// Whether it is what any network does on a bad day: a delay of up to 100 ms, or up to 2 % of loss.
+    var isSlight: Bool { kind == .linkDelay && amount <= 100 * Format.millisecond || kind == .linkLoss && amount <= 20 }
+
     /// TCP backs off while it loses messages, so such a fault can last about twice as long for a connection.
-    fileprivate func affects(_ client: Int, on node: Int, during span: ClosedRange<Int64>) -> Bool {
+    func affects(_ client: Int, on node: Int, during span: ClosedRange<Int64>) -> Bool {
         let backoff = [.partition, .linkLoss].contains(kind) ? duration : 0
         return span.overlaps(at...end + backoff) && (clients.isEmpty || clients.contains(client))
             && (nodes.isEmpty || nodes.contains(node))

@@ -185,7 +185,7 @@ extension Clients {
         switch report {
         case .granted(let lock, _, _, let waited), .refused(let lock, _, _, let waited):
             if let worker = worker(of: lock, client: client) { timeline.record(.toldOfWait(caller: worker, waited)) }
-        case .lost(let lock, _, let held), .released(let lock, let held):
+        case .lost(let lock, _, let held), .released(let lock, let held), .releaseFailed(let lock, let held):
             if let worker = worker(of: lock, client: client) { timeline.record(.toldOfHold(caller: worker, held)) }
         case .clockGained(let index, _), .keyVanished(let index, _):
             timeline.record(.suspected(client: client, node: processes[client].view[index]))

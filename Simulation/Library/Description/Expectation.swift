@@ -10,6 +10,7 @@ package struct Expectation: Sendable {
         case broken(Assumption)
         case grants(Int)
         case losses(Int)
+        case failures(atMost: Int)
         case reaches(Mark)
     }
 
@@ -21,6 +22,7 @@ package struct Expectation: Sendable {
             --expect held                 no check fails; or outside-guarantee
             --expect overlap              this check fails; or stale-write
             --expect 'grants 2'           so many locks are granted; or `losses N`
+            --expect 'max-failures 0'     at most so many requests fail
         """
 
     let text: String
@@ -36,6 +38,7 @@ package struct Expectation: Sendable {
         case "broken": claim = .broken(try value.choice())
         case "grants": claim = .grants(try value.integer(in: 0...1_000_000))
         case "losses": claim = .losses(try value.integer(in: 0...1_000_000))
+        case "max-failures": claim = .failures(atMost: try value.integer(in: 0...1_000_000))
         case "reaches":
             guard let mark = Mark.allCases.first(where: { "\($0)" == value.text }) else {
                 throw value.error(expected: Mark.allCases.map { "\($0)" }.alternatives)
@@ -61,6 +64,7 @@ package struct Expectation: Sendable {
         case .broken(let assumption): outcome.violations.contains { $0.excuse?.assumption == assumption }
         case .grants(let count): outcome.grants == count
         case .losses(let count): outcome.losses == count
+        case .failures(let limit): outcome.measurements.failedRequests <= limit
         case .reaches(let mark): outcome.marks.contains(mark)
         }
     }
@@ -74,6 +78,8 @@ extension [Expectation] {
         var missed = filter { !$0.isMet(by: outcome) }.map(\.text)
         if outcome.verdict == .violated, !contains(where: \.isOfBug) { missed.append("no bug") }
         let failure = outcome.worst.map { "\($0.oracle.rawValue): \($0.message)" } ?? "no failed check"
-        return missed.map { "expected \($0); found grants \(outcome.grants), losses \(outcome.losses), and \(failure)" }
+        let counts =
+            "grants \(outcome.grants), losses \(outcome.losses), failures \(outcome.measurements.failedRequests)"
+        return missed.map { "expected \($0); found \(counts), and \(failure)" }
     }
 }

@@ -92,7 +92,7 @@ extension RunDescription {
     private func workersPerClient(for load: Load, options: SimulationOptions) throws -> Int {
         guard let interval = load.interval else { return 1 }
         let quarantine = load.kind == .requests ? options.quarantine : options.recovery
-        let longest = load.wait + load.work.upperBound + options.connectTimeout + quarantine + 2 * options.nodeTimeout
+        let longest = load.wait + load.work.upperBound + options.connectTimeout + quarantine + 3 * options.patience
         let mean = Double(min(longest, load.end)) / Double(interval)
         let workers = Int(mean + 5 * mean.squareRoot())
         guard workers < Load.concurrencyLimit else {

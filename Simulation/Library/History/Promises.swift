@@ -135,13 +135,19 @@ extension RunState {
         return update
     }
 
-    /// A deposed primary may answer for ever, but its votes count only until the client's last confirmation runs out. A client cannot
-    /// keep to that if a server conceals its identity.
+    /// A deposed primary may answer for ever, but its votes count only until the client's last confirmation runs out.
     private func lastConfirmedTime(of client: Int, onDeposed node: Int) -> Instant {
+        guard let deposedAt = visibleDeposal(of: node, for: client) else { return time(of: client) }
+        return min(time(of: client), deposedAt + Nanoseconds(SimulationOptions.confirmationLifetime))
+    }
+
+    /// When the node's primary was last deposed, on the client's clock. Nil if the client cannot see that, because the protection is off or
+    /// a server conceals its identity.
+    func visibleDeposal(of node: Int, for client: Int) -> Instant? {
         guard options.toleratesAmnesia, let deposal = nodes[node].deposal,
             lastFault([.nodeInfoDenied, .nodeHandshake], on: node, during: deposal.at...now) == nil
-        else { return time(of: client) }
-        return min(time(of: client), deposal.onClocks[client] + Nanoseconds(SimulationOptions.confirmationLifetime))
+        else { return nil }
+        return deposal.onClocks[client]
     }
 
     func lastFault(_ kinds: [Fault.Kind], on node: Int, during span: ClosedRange<Int64>) -> Fault? {

@@ -24,6 +24,12 @@ extension Mutant {
             patched(
                 "extensions-never-urgent", summary: "extensions take turns with acquires until their leases are lost",
                 killedBy: [.load], workload: { $0.become(PackageResources.urgent_extensions_sim) }),
+            patched(
+                "late-grant-counts", summary: "a late grant counts, however long ago its server was confirmed",
+                killedBy: [.quarantine], workload: { $0.become(PackageResources.late_grant_of_old_primary_sim) }),
+            patched(
+                "release-not-repeated", summary: "a release that got an error is not repeated",
+                killedBy: [.orphanKey], workload: { $0.become(PackageResources.refused_release_sim) }),
         ]
     }
 }

@@ -177,8 +177,11 @@ package struct SimulationOptions: Hashable, Sendable {
         silenceTimeout + 2 * longestDial + Self.milliseconds(2_000)
     }
 
+    /// For how long a caller waits for late nodes.
+    var patience: Int64 { Rules.patience(nodeTimeout: Nanoseconds(nodeTimeout)).count }
+
     /// The value that the library's configuration derives.
-    package var silenceTimeout: Int64 { max(nodeTimeout * 10, Self.milliseconds(1_000)) }
+    package var silenceTimeout: Int64 { max(nodeTimeout * 10, QuarantineTimes.standard.shortest.count) }
 
     /// How long a wanted resource may stay free after the end of all faults. A node that came back, or whose clock
     /// jumped, may be quarantined for the recovery time, from the probe that shows it.

@@ -99,6 +99,10 @@ extension Driver {
         case .released(let lock, let held):
             event = about(.released, lock)
             event?.held = Duration(held)
+        case .releaseFailed(let lock, let held):
+            event = about(.releaseFailed, lock)
+            event?.held = Duration(held)
+            event?.reason = "too few nodes have confirmed the release"
         case .connected(let node):
             event = about(.nodeConnected, node: node)
         case .disconnected(let node, let reason, let retryAt):

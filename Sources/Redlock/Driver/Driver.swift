@@ -118,6 +118,8 @@ final class Driver: @unchecked Sendable {
         clock = MonotonicClock(loop.time)
         self.observers = observers
         wallClock = WallClockBesideBoot(loop.time)
+        var parameters = parameters
+        if case .manual = loop.time { parameters.awaitsReleaseRetries = false }
         engine = Engine(parameters)
     }
 
@@ -330,7 +332,10 @@ extension Driver {
         case .send(let command, let node):
             links.send(command, to: NodeSet(node))
         case .beginConfirmation(let node, let connection):
-            confirmations?.connect(node, handler(node, id: connection))
+            confirmations?.connect(node) { [self] event in
+                if case .closed(_, kind: .denied) = event { links.refreshCredentials(of: node) }
+                handler(node, id: connection)(event)
+            }
         case .endConfirmation(let node):
             // An orderly end, because servers log a reset.
             confirmations?.disconnect(node, discardUnsent: false)

@@ -5,23 +5,24 @@ extension NodeFindings {
         var findings: [Finding] = []
         let trip = server.roundTrip
         let timeout = expected.nodeTimeout
-        if trip.median >= timeout {
+        let patience = Rules.patience(nodeTimeout: timeout)
+        let longestAttempt = expected.quarantines ? min(patience, expected.quarantineTimes.shortest) : patience
+        let change = "Use a node that is closer or less busy. SLOWLOG GET shows slow commands."
+        // An attempt may need two round trips: one confirms the server, and one sets the key.
+        if trip.median * 2 >= longestAttempt {
             findings.append(
                 Finding(
                     .problem, code: .slowForTimeout,
-                    seen: "a round trip takes \(trip.median.text), and the node timeout is \(timeout.text)",
-                    risk: "Its votes arrive too late to count.",
-                    change: "Raise --node-timeout (`nodeTimeout`), or use a node that is closer or less busy.",
-                    costsVote: true))
+                    seen: "a round trip takes \(trip.median.text), and an attempt may take \(longestAttempt.text)",
+                    risk: "Its votes arrive too late to count.", change: change, costsVote: true))
         } else if trip.longest >= timeout || trip.median * Expectations.roundTripsPerTimeout > timeout {
             findings.append(
                 Finding(
                     .warning, code: .slow,
                     seen: "a round trip takes \(trip.median.text), \(trip.longest.text) at worst; "
                         + "the node timeout is \(timeout.text)",
-                    risk: "Under load, its votes may arrive too late to count.",
-                    change: "Set the node timeout to 5 to 10 round trips (--node-timeout, `nodeTimeout`), or use a "
-                        + "closer node."))
+                    risk: "Locks that need its vote are slow, and holders have less time to reclaim after a failover.",
+                    change: change))
         }
         if let loop = server.loop, loop.share > Expectations.loopShare {
             let span = loop.isRecent ? "now" : "on average since the start"

@@ -1,7 +1,7 @@
 // How a client gets the lock.
 //
 // The rule: *ask all nodes at once, and hold the lock if a quorum has set the key while validity is left. Otherwise release the key
-// everywhere.* A node that fails or stays silent counts against the attempt, like one that refuses.
+// everywhere.* A node that fails counts against the attempt, like one that refuses. Patience.swift has the rule for slow nodes.
 
 /// One try to set the key on all nodes.
 struct Attempt: Sendable {
@@ -17,6 +17,8 @@ struct Attempt: Sendable {
     var tally = Tally(nodes: 0)
     /// Nil for a lock without a fencing token.
     var fencing: Fencing?
+    /// Whether it has come to depend on late nodes.
+    var isOverdue = false
 
     /// The nodes that are known to have our key, including those that have not answered a raise yet.
     var nodesWithKey: NodeSet { fencing?.nodesWithKey ?? tally.granted }
@@ -29,6 +31,13 @@ struct Attempt: Sendable {
         let isTokenFinal = fencing?.mayRaise == false
         return quorum.isOutOfReach(
             refused: isTokenFinal ? tally.refused.union(tally.tooLow) : tally.refused, failed: tally.failed)
+    }
+
+    /// Whether late nodes can still make a quorum, and are worth waiting for. They are not once a majority has answered and shows
+    /// contention: contenders that waited for a slow minority would block each other with the keys that they have.
+    func awaitsLateNodes(_ quorum: GrantQuorum) -> Bool {
+        let isContended = !tally.refused.isEmpty && quorum.majority.isMet(by: nodesWithKey.union(tally.refused))
+        return !tally.late.isEmpty && !isContended && !quorum.isOutOfReach(failed: tally.failed.subtracting(tally.late))
     }
 
     mutating func record(_ vote: Vote, from node: Int, policy: Policy) {

@@ -78,6 +78,11 @@ extension LockMachine {
     /// When the attempt has expired unless it is won.
     func attemptDeadline(_ policy: Policy) -> Instant { terms.attemptEnd(start: attempt.start, policy: policy) }
 
+    /// When the attempt stops waiting for late nodes.
+    func patienceEnd(_ policy: Policy) -> Instant {
+        attempt.isOverdue ? attempt.askedAt + policy.patience : .distantFuture
+    }
+
     /// Notes the nodes that were sent a command which sets the key. They all get the release.
     mutating func recordSent(to nodes: NodeSet) { attempt.asked = attempt.asked.union(nodes) }
 
@@ -115,10 +120,13 @@ extension LockMachine {
     /// Decides as soon as the missing votes cannot change the outcome.
     private mutating func decideAttempt(by quorum: GrantQuorum, at context: borrowing Context) -> AttemptAction {
         guard attempt.isWon(quorum) else {
-            if attempt.isLost(quorum) { return .noQuorum }
+            if attempt.isLost(quorum) {
+                guard attempt.awaitsLateNodes(quorum) else { return .noQuorum }
+                attempt.isOverdue = true
+            }
             return attempt.raiseToken(quorum: context.policy.quorum).map { .raise($0) } ?? .wait
         }
-        guard context.now < attemptDeadline(context.policy) else { return .expired }
+        guard context.now < attemptDeadline(context.policy), quorum.isConfirmed(attempt.tally) else { return .expired }
         become(.held)
         let validUntil = terms.validUntil(start: attempt.start, policy: context.policy)
         lease = Hold(terms, start: attempt.start, wonAt: context.now, validUntil: validUntil)
@@ -153,7 +161,9 @@ extension LockMachine {
     }
 
     /// When a held lock needs ``handleLeaseTimer(at:)``.
-    func leaseDeadline(_ policy: Policy) -> Instant { min(lease.lossInstant(policy), lease.renewalDeadline) }
+    func leaseDeadline(_ policy: Policy) -> Instant {
+        min(min(lease.lossInstant(policy), lease.renewalDeadline), lease.callersDeadline)
+    }
 
     /// Ends a lease whose time is up, or begins the renewal that is due.
     mutating func handleLeaseTimer(at context: borrowing Context) -> TimerAction {
@@ -182,12 +192,12 @@ extension LockMachine {
     }
 
     /// Whether a renewal has begun, and waits for ``takeRenewalToSend(at:)``.
-    var hasUnsentRenewal: Bool { isHeld && lease.renewal?.isSent == false }
+    var hasUnsentRenewal: Bool { isHeld && lease.renewal?.unsent.isEmpty == false }
 
-    /// Returns the renewal to send to all nodes now; nil if the lease has lapsed meanwhile, which its timer reports.
-    mutating func takeRenewalToSend(at now: Instant) -> Renewal? {
-        lease.markRenewalSent(at: now)
-        return isValid(at: now) ? lease.renewal : nil
+    /// Returns the renewal to send now, and to which nodes; nil if the lease has lapsed meanwhile, which its timer reports.
+    mutating func takeRenewalToSend(at now: Instant) -> (renewal: Renewal, nodes: NodeSet)? {
+        let nodes = lease.markRenewalSent(at: now)
+        return isValid(at: now) ? lease.renewal.map { ($0, nodes) } : nil
     }
 
     mutating func recordRenewalVote(_ vote: Vote, from node: Int, round: UInt32, at context: inout Context)
@@ -205,7 +215,10 @@ extension LockMachine {
     }
 
     private mutating func decideRenewal(at context: inout Context) -> RenewalAction {
-        guard isHeld, let renewal = lease.renewal, let outcome = renewal.outcome(context.policy.quorum) else {
+        guard isHeld, let renewal = lease.renewal else { return .wait }
+        // After a gain of the clock, the holder must learn soon whether its lease is still valid.
+        guard let outcome = renewal.outcome(context.policy.quorum, waitsForLateNodes: lease.clockGain == nil) else {
+            lease.planRetryOfFailedNodes(at: context.now)
             return .wait
         }
         lease.renewal = nil
@@ -232,6 +245,14 @@ extension LockMachine {
 
     /// Begins the renewal that was asked for while the last one was under way.
     mutating func beginPendingRenewal(at context: borrowing Context) { lease.beginPendingRenewal(at: context) }
+
+    /// Discards a node's vote on the renewal under way, and asks that node again.
+    mutating func repeatRenewal(on node: Int) { lease.renewal?.askAgain(NodeSet(node)) }
+
+    /// Returns the callers of `extend` whose patience has ended. The renewal goes on without them.
+    mutating func takeOverdueCallers(at now: Instant) -> [ExtensionID] {
+        lease.callersDeadline <= now ? lease.takeCallers() : []
+    }
 
     /// Makes the next regular renewal earlier.
     mutating func advanceRenewal(to instant: Instant) { lease.nextRenewal = min(instant, lease.nextRenewal) }
@@ -264,8 +285,8 @@ extension LockMachine {
     }
 
     /// Returns the nodes on which to delete the key.
-    mutating func beginRelease() -> NodeSet {
-        release = Release(followsLoss: !isHeld)
+    mutating func beginRelease(at context: borrowing Context) -> NodeSet {
+        release = Release(followsLoss: !isHeld, patienceEnd: context.now + context.policy.patience)
         become(.releasing)
         return attempt.asked
     }

@@ -82,12 +82,20 @@ struct GrantQuorum: Sendable {
     let voters: NodeSet
     var recovering = NodeSet()
     var workload = Workload.request
+    /// The nodes whose last ``Confirmation`` is so old that a successor may be granting already.
+    var unconfirmed = NodeSet()
 
     /// - Parameter failed: The nodes that have given no vote that counts, and are not waited for.
     func isMet(by granted: NodeSet, failed: NodeSet) -> Bool {
         let mustGrant = workload == .job ? voters : voters.subtracting(failed)
         let isUnanimous = mustGrant.subtracting(granted).isEmpty
         return majority.isMet(by: isUnanimous ? granted : granted.subtracting(recovering))
+    }
+
+    /// Whether the grants of confirmed servers are enough.
+    func isConfirmed(_ tally: Tally) -> Bool {
+        let doubtful = tally.granted.intersection(unconfirmed)
+        return doubtful.isEmpty || isMet(by: tally.granted.subtracting(doubtful), failed: tally.failed.union(doubtful))
     }
 
     /// Whether these nodes can win an attempt while all others are away.

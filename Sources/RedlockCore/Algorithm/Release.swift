@@ -15,14 +15,24 @@ struct Release: Sendable {
     /// Nodes that lacked our key, and could have granted the lock to another client.
     private(set) var unprotected = NodeSet()
     private(set) var failed = NodeSet()
+    /// Of those, the nodes whose answer may still come.
+    private var late = NodeSet()
+    private let patienceEnd: Instant
 
-    init(followsLoss: Bool = false) { self.followsLoss = followsLoss }
+    init(followsLoss: Bool = false, patienceEnd: Instant = .distantFuture) {
+        self.followsLoss = followsLoss
+        self.patienceEnd = patienceEnd
+    }
+
+    /// When the holder stops waiting for late nodes.
+    var deadline: Instant { late.isEmpty ? .distantFuture : patienceEnd }
 
     /// A later vote of a node replaces an earlier one.
     mutating func record(_ vote: Vote, from node: Int, wasUnprotected: Bool) {
         unprotected[node] = wasUnprotected
         confirmed[node] = vote == .granted || vote.lacksKey
         failed[node] = vote.isFailure
+        late[node] = vote.isLate
         if vote == .granted { hadKey.insert(node) }
     }
 
@@ -34,6 +44,8 @@ struct Release: Sendable {
     func isDecided(_ policy: Policy) -> Bool {
         // The holder must learn whether it had the lock until now, unless it knows of a loss already.
         let conclusive = followsLoss ? confirmed : confirmed.subtracting(unprotected)
-        return policy.quorum.isMet(by: conclusive) || showsLoss(policy.quorum) || hasAllVotes(policy)
+        if policy.quorum.isMet(by: conclusive) || showsLoss(policy.quorum) { return true }
+        let dependsOnLateNodes = !policy.quorum.isMet(by: confirmed) && policy.quorum.isMet(by: confirmed.union(late))
+        return hasAllVotes(policy) && !dependsOnLateNodes
     }
 }

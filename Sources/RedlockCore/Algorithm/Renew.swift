@@ -3,6 +3,9 @@
 // A long TTL would block everybody after a crash, so a holder renews a short one. The rule: *a renewal raises the
 // expiry where the key has our owner ID, and counts only if a quorum did so while the lease was valid.* Its validity is computed like
 // that of an attempt. Only one renewal is under way at a time. If none succeeds, the lease is lost ahead of the end of its validity.
+//
+// A renewal stays open for as long as late nodes can complete its quorum. Meanwhile it asks the nodes that have failed again. So a slow node
+// gets each renewal once, and does not delay the retries on the others.
 
 /// One round that asks all nodes to raise the expiry.
 struct Renewal: Sendable {
@@ -15,19 +18,32 @@ struct Renewal: Sendable {
 
     /// Counted from 1. Round 0 is the attempt.
     let round: UInt32
-    fileprivate(set) var isSent = false
+    /// The nodes that are to be asked, for the first time or again.
+    fileprivate(set) var unsent: NodeSet
+    fileprivate var wasSent = false
+    /// When to ask the nodes again that have failed.
+    fileprivate var retryAt = Instant.distantFuture
     fileprivate(set) var start: Instant
     let ttl: Nanoseconds
     /// The calls of `extend` that wait for it.
-    let callers: [ExtensionID]
+    fileprivate(set) var callers: [ExtensionID]
     var tally: Tally
 
+    /// Leaves out the nodes whose answer is still to come.
+    mutating func askAgain(_ nodes: NodeSet) {
+        for node in nodes.subtracting(tally.pending).subtracting(tally.late) {
+            tally.record(.pending, of: node)
+            unsent.insert(node)
+        }
+    }
+
     /// Nil while the missing votes can change it.
-    func outcome(_ quorum: Quorum) -> Outcome? {
+    func outcome(_ quorum: Quorum, waitsForLateNodes: Bool) -> Outcome? {
         if quorum.isMet(by: tally.granted) { return .won }
         if quorum.isMetInOneList(by: tally.refused) { return .keyGone }
         let mayShowKeyGone = quorum.isMetInOneList(by: tally.refused.union(tally.pending))
-        return quorum.isOutOfReach(without: tally.declined) && !mayShowKeyGone ? .noQuorum : nil
+        let declined = waitsForLateNodes ? tally.declined.subtracting(tally.late) : tally.declined
+        return quorum.isOutOfReach(without: declined) && !mayShowKeyGone ? .noQuorum : nil
     }
 }
 
@@ -55,6 +71,8 @@ struct Hold: Sendable {
     var renewal: Renewal?
     /// What was asked for meanwhile. These callers share the next renewal.
     private var pending: (ttl: Nanoseconds, callers: [ExtensionID])?
+    /// Until when the callers of `extend` wait for late nodes.
+    private var patienceEnd = Instant.distantFuture
     var nextRenewal = Instant.distantFuture
     var extraRenewal = Instant.distantFuture
     var clockGain: ClockGain?
@@ -77,8 +95,13 @@ struct Hold: Sendable {
         nextRenewal = regularRenewal(after: start)
     }
 
-    /// When the next renewal begins; never while one is under way.
-    var renewalDeadline: Instant { renewal == nil ? min(nextRenewal, extraRenewal) : .distantFuture }
+    /// When the next renewal begins, or the one under way asks its failed nodes again.
+    var renewalDeadline: Instant { min(renewal?.retryAt ?? nextRenewal, extraRenewal) }
+
+    var callersDeadline: Instant { renewal?.tally.late.isEmpty == false ? patienceEnd : .distantFuture }
+
+    /// Short, so that many tries fit before the end of validity.
+    private var retryPause: Nanoseconds { Rules.retryScale(ttl: ttl) / 20 }
 
     /// Whether it is renewed regularly, and has not reached the maximum hold.
     var wantsRenewal: Bool { autoRenew && validUntil < maximumHoldEnd }
@@ -95,11 +118,24 @@ struct Hold: Sendable {
     mutating func beginDueRenewal(at context: borrowing Context) {
         let isExtra = extraRenewal < .distantFuture
         extraRenewal = .distantFuture
-        beginRenewal(ttl: isExtra ? extraRenewalTTL(at: context.now) : ttl, callers: [], at: context)
+        guard let failed = renewal?.tally.failed else {
+            return beginRenewal(ttl: isExtra ? extraRenewalTTL(at: context.now) : ttl, callers: [], at: context)
+        }
+        renewal?.retryAt = .distantFuture
+        renewal?.askAgain(failed)
+        // This renewal may be won without the node for which the extra one was planned.
+        if isExtra { requestRenewal(ttl: extraRenewalTTL(at: context.now), callers: [], at: context) }
+    }
+
+    mutating func planRetryOfFailedNodes(at now: Instant) {
+        guard let renewal, renewal.tally.failed != renewal.tally.late else { return }
+        let retryAt = min(renewal.retryAt, now + retryPause)
+        self.renewal?.retryAt = retryAt
     }
 
     /// Begins a renewal, or plans it for the end of the one under way.
     mutating func requestRenewal(ttl: Nanoseconds, callers: [ExtensionID], at context: borrowing Context) {
+        if !callers.isEmpty { patienceEnd = context.now + context.policy.patience }
         let earlier = pending ?? (ttl, [])
         pending = (ttl: max(earlier.ttl, ttl), callers: earlier.callers + callers)
         if renewal == nil { beginPendingRenewal(at: context) }
@@ -113,14 +149,19 @@ struct Hold: Sendable {
         precondition(renewal == nil, "one renewal is under way at a time")
         rounds += 1
         renewal = Renewal(
-            round: rounds, start: context.now, ttl: ttl, callers: callers, tally: Tally(nodes: context.parameters.nodes)
+            round: rounds, unsent: NodeSet(first: context.parameters.nodes), start: context.now, ttl: ttl,
+            callers: callers, tally: Tally(nodes: context.parameters.nodes)
         )
     }
 
-    mutating func markRenewalSent(at now: Instant) {
-        // Nothing was sent before, so a regular renewal may count from now. The TTL of any other was meant from its start.
-        if autoRenew, renewal?.ttl == ttl, renewal?.callers == [] { renewal?.start = now }
-        renewal?.isSent = true
+    /// Returns the nodes to ask.
+    mutating func markRenewalSent(at now: Instant) -> NodeSet {
+        guard var renewal = renewal.take() else { return NodeSet() }
+        defer { self.renewal = renewal }
+        // If nothing was sent before, a regular renewal may count from now. The TTL of any other was meant from its start.
+        if !renewal.wasSent, autoRenew, renewal.ttl == ttl, renewal.callers.isEmpty { renewal.start = now }
+        renewal.wasSent = true
+        return exchange(&renewal.unsent, with: NodeSet())
     }
 
     // MARK: Ending a renewal
@@ -139,9 +180,16 @@ struct Hold: Sendable {
     mutating func planRetry(at context: inout Context) {
         isFailing = true
         guard autoRenew else { return }
-        // Soon and at random, so that many tries fit before the end of validity.
-        let pause = Rules.retryScale(ttl: ttl) / 20
-        nextRenewal = context.now + pause + Nanoseconds(upTo: pause, random: context.random())
+        nextRenewal = context.now + retryPause + Nanoseconds(upTo: retryPause, random: context.random())
+    }
+
+    /// Removes the callers from the renewal under way and from the pending one.
+    mutating func takeCallers() -> [ExtensionID] {
+        let callers = (renewal?.callers ?? []) + (pending?.callers ?? [])
+        renewal?.callers = []
+        pending?.callers = []
+        patienceEnd = .distantFuture
+        return callers
     }
 
     /// Ends the renewal under way and the pending one. Returns their callers.

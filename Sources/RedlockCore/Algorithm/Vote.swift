@@ -27,11 +27,12 @@ package enum Vote: Hashable, Sendable {
     var lacksKey: Bool { self == .missing || self == .heldByAnother }
 
     package var isFailure: Bool { if case .failed = self { true } else { false } }
+    var isLate: Bool { if case .failed(.timedOut) = self { true } else { false } }
     package var isQuarantined: Bool { if case .failed(.quarantined) = self { true } else { false } }
 
     /// Why a node's vote does not count.
     package enum Failure: Error, Hashable, Sendable {
-        /// No answer within the node timeout.
+        /// The node is late: it has not answered within the node timeout. Its answer may still replace this vote.
         case timedOut
         /// Not asked, because it left earlier commands unanswered for longer than the node timeout.
         case stalled
@@ -103,6 +104,9 @@ package struct Tally: Sendable {
 
     /// Nodes whose vote is missing.
     var pending: NodeSet { nodes.subtracting(locked).subtracting(declined) }
+
+    /// The nodes among the failed ones whose answer may still come.
+    var late: NodeSet { failed.filter { others[$0].isLate } }
 
     /// Whether every node has answered, failed or timed out.
     var isComplete: Bool { pending.isEmpty }

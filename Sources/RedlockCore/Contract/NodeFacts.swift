@@ -7,6 +7,8 @@ package struct NodeFacts: Hashable, Sendable {
     package var incarnation: String?
     /// How many replicas it has, if all of them follow it without lag. Zero only if it has had none lately.
     package var followingReplicas: Int?
+    /// Whether it may have replicas of which it cannot tell that they follow. SQL servers count a replica that is cut off for a minute.
+    package var hasOpaqueReplicas = false
     package var isReplica: Bool
     /// The server's wall clock, as the time since 1970. Nil if it or the record may not be read.
     package var clock: Nanoseconds?

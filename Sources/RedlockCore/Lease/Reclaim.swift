@@ -46,7 +46,7 @@ struct Reclaim {
         // A reservation for a waiter looks like another holder, and gives way to a reclaim.
         if vote.lacksKey, case .extend(let milliseconds) = verb { return .setKey(milliseconds: milliseconds) }
         let reaction = context.policy.times.reaction
-        guard vote != .granted, context.now < quarantine.since + reaction else { return .count(vote) }
+        guard vote != .granted, !vote.isLate, context.now < quarantine.since + reaction else { return .count(vote) }
         // The key in the way may be that of the previous holder, whose client is about to release it here too.
         let undecided = vote.lacksKey ? .failed(.quarantined(quarantine, at: context.now)) : vote
         return .count(undecided, retryAt: context.now + reaction / Limits.reclaimTries)

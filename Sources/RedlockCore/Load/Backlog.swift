@@ -26,8 +26,8 @@ struct Backlog: Sendable {
     func hasAttempt(_ index: Int) -> Bool { attempts.contains(index) }
 
     /// Whether a new attempt or renewal must wait. It never passes those that wait already.
-    func mustWait(_ nodes: borrowing Nodes, policy: Policy) -> Bool {
-        !isEmpty || !nodes.hasCapacity(policy, waitsForStalled: false)
+    func mustWait(_ nodes: borrowing Nodes, at context: borrowing Context) -> Bool {
+        !isEmpty || !nodes.hasCapacity(at: context, waitsForStalled: false)
     }
 
     /// Even a request with a wait of zero may stay here this long, so that a short burst does not fail it.

@@ -1,12 +1,17 @@
 /// How many commands may wait for one node before new attempts and renewals wait in this process.
 ///
-/// A command's node timeout runs while the command is queued behind others at the node. So the in-flight limit grows only while
-/// that queue takes a small part of the timeout, and it shrinks when a command times out.
+/// A server that gets more commands than it can answer within the patience works only for callers who have given up. The rule: *after an
+/// answer that took over two thirds of the patience, the limit falls to half of what is in flight, once per round trip. Answers within a
+/// third of the patience raise it again.* A lower threshold would take distance for overload.
+///
+/// Above its initial size, the limit only adds throughput, and must not make the node late. There it grows only while queueing takes a small
+/// part of the node timeout, and halves when the node stalls.
 struct InFlightLimit: Sendable {
     private let limits: ClosedRange<Int>
     private(set) var size: Int
     /// The fastest answer under load on this connection. This much time is distance, and not queueing.
     private var fastest = Nanoseconds.forever
+    private var loweredAt = Instant.distantPast
 
     init(_ limits: ClosedRange<Int> = Limits.inFlightLimit) {
         precondition(limits.lowerBound > 0, "an in-flight limit has room for a command")
@@ -14,22 +19,39 @@ struct InFlightLimit: Sendable {
         size = limits.lowerBound
     }
 
-    /// Whether an answer says something about the size, if this many commands wait. An in-flight limit that is not used must not grow.
-    func isUsed(by commands: Int) -> Bool { 2 * commands >= size }
+    /// - Parameter inFlight: How many commands were unanswered, including this one.
+    mutating func recordAnswer(sentAt: Instant, inFlight: Int, at context: borrowing Context) {
+        let delay = context.now - sentAt
+        if delay > context.policy.patience * 2 / 3, sentAt >= loweredAt {
+            size = min(size, max(inFlight / 2, Limits.lowestInFlightLimit))
+            loweredAt = context.now
+        } else if size < limits.lowerBound {
+            if delay < context.policy.patience / 3 { size += 1 }
+        } else if 2 * inFlight >= size {
+            growIfPrompt(delay, timeout: context.parameters.nodeTimeout)
+        }
+    }
 
     /// Grows by one command for a prompt answer, which doubles the size in a round trip.
     ///
     /// An answer is prompt if queueing took less than a quarter of the time that the distance leaves. After the last
     /// doubling, queueing takes half of it.
-    mutating func recordAnswer(after delay: Nanoseconds, timeout: Nanoseconds) {
+    private mutating func growIfPrompt(_ delay: Nanoseconds, timeout: Nanoseconds) {
         fastest = min(fastest, delay)
         if delay - fastest < (timeout - fastest) / 4, size < limits.upperBound { size += 1 }
     }
 
-    mutating func recordStall() { size = max(size / 2, limits.lowerBound) }
+    mutating func recordStall() { size = min(size, max(size / 2, limits.lowerBound)) }
 
-    /// Starts again, because the next connection may lead to another server.
-    mutating func reset() { self = InFlightLimit(limits) }
+    /// Undoes the lowering, because all reclaims must arrive within the quarantine.
+    mutating func restore() { size = max(size, limits.lowerBound) }
+
+    /// Gives up what the limit has gained, because the next connection may lead to another server. A lowered limit stays, because an
+    /// overloaded server loses connections too.
+    mutating func reset() {
+        size = min(size, limits.lowerBound)
+        fastest = .forever
+    }
 }
 
 extension NodeSession {

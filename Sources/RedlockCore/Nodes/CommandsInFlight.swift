@@ -1,28 +1,39 @@
 /// The commands that were sent on a node's connection, and are not answered.
 ///
 /// Answers come in the order of the commands. So an answer belongs to the oldest command, and commands need no numbers. A command
-/// that times out has failed as a vote, but stays here, because its answer may still come.
+/// that times out is late, but stays here, because its answer may still come.
 struct CommandsInFlight: Sendable {
     /// Oldest first. Their deadlines never fall along the queue.
     private(set) var all = Deque<PendingCommand>()
     /// How many of the oldest have timed out.
     private var timedOut = 0
+    /// How many of those are not releases.
+    private var lateVotes = 0
     private var lastAnswerAt = Instant(nanoseconds: 0)
+    /// How long the last answer took.
+    private(set) var lastDelay = Nanoseconds.zero
     private(set) var limit: InFlightLimit
 
     init(limit: InFlightLimit) { self.limit = limit }
 
-    /// A stalled node gets no acquires and renewals until it has answered what timed out.
-    var isStalled: Bool { timedOut > 0 }
+    /// A stalled node gets no new votes until it has answered the late ones. Releases are always sent, so they stall only a node that is
+    /// silent. Otherwise a steady stream of releases would keep a slow node stalled.
+    private(set) var isStalled = false
+
+    /// Whether the oldest command has timed out.
+    var hasLate: Bool { timedOut > 0 }
+
+    /// When the oldest command was sent; the distant future if there is none.
+    var waitingSince: Instant { all.isEmpty ? .distantFuture : all[0].sentAt }
 
     var nextTimeout: Instant { timedOut < all.count ? all[timedOut].deadline : .distantFuture }
 
-    /// Whether the connection has worked, and then fallen silent: a command had timed out by this instant, and nothing has been
-    /// answered since.
+    /// From when a new connection that answers shows that this one is dead: after this much silence.
     ///
     /// If even the commands that opened the connection are unanswered, the server is slow. Another connection would only add to its load.
-    func hasFallenSilent(by instant: Instant, connectedAt: Instant?) -> Bool {
-        isStalled && all[0].sentAt != connectedAt && max(all[0].deadline, lastAnswerAt) <= instant
+    func replaceableFrom(connectedAt: Instant?, silence: Nanoseconds) -> Instant {
+        guard isStalled, all[0].sentAt != connectedAt else { return .distantFuture }
+        return max(all[0].deadline, max(all[0].sentAt, lastAnswerAt) + silence)
     }
 
     /// When the connection counts as dead.
@@ -34,7 +45,7 @@ struct CommandsInFlight: Sendable {
     func hasUnawaitedWrites(includingTimedOut: Bool) -> Bool {
         let first = includingTimedOut ? 0 : timedOut
         return (first..<all.count).contains { index in
-            let isAwaited = index >= timedOut && all[index].broadcast != nil
+            let isAwaited = all[index].broadcast != nil
             return switch all[index].command.operation {
             case .verb(.release), .write: !isAwaited
             case .replaceRecord: true
@@ -43,33 +54,43 @@ struct CommandsInFlight: Sendable {
         }
     }
 
+    mutating func restoreLimit() { limit.restore() }
+
     mutating func append(_ command: PendingCommand) { all.append(command) }
 
     /// Removes the oldest command, which has been answered.
     mutating func takeAnswered(at context: borrowing Context) -> PendingCommand {
         let oldest = all.removeFirst()
-        if limit.isUsed(by: all.count + 1) {
-            limit.recordAnswer(after: context.now - oldest.sentAt, timeout: context.parameters.nodeTimeout)
+        limit.recordAnswer(sentAt: oldest.sentAt, inFlight: all.count + 1, at: context)
+        if hasLate {
+            timedOut -= 1
+            if !oldest.command.isRelease { lateVotes -= 1 }
+            isStalled = lateVotes > 0
         }
-        timedOut = max(timedOut - 1, 0)
         lastAnswerAt = context.now
+        lastDelay = context.now - oldest.sentAt
         return oldest
     }
 
-    /// Returns the command whose ``nextTimeout`` has come.
+    /// Returns the command whose ``nextTimeout`` has come. No broadcast waits for it any longer.
     mutating func timeOutNext() -> PendingCommand {
-        if !isStalled { limit.recordStall() }
+        if !hasLate { limit.recordStall() }
+        let late = all[timedOut]
+        all[timedOut].broadcast = nil
         timedOut += 1
-        return all[timedOut - 1]
+        if !late.command.isRelease { lateVotes += 1 }
+        if lateVotes > 0 || lastAnswerAt <= late.sentAt { isStalled = true }
+        return late
     }
 
-    /// Removes all commands, because their connection has ended. The undecided ones are those that had not timed out.
-    mutating func removeAll() -> (all: [PendingCommand], undecided: ArraySlice<PendingCommand>) {
-        let commands = all.removeAll()
-        let undecided = commands.dropFirst(timedOut)
+    /// Removes all commands, because their connection has ended.
+    mutating func removeAll() -> [PendingCommand] {
         timedOut = 0
+        lateVotes = 0
+        lastDelay = .zero
+        isStalled = false
         limit.reset()
-        return (commands, undecided)
+        return all.removeAll()
     }
 
     /// Gives the commands that were sent since `start` the whole node timeout from now. They keep the instant at which

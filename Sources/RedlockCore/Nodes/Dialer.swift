@@ -48,7 +48,11 @@ struct Dialer: Sendable {
         endOutage()
     }
 
-    mutating func beginOutage(at context: borrowing Context) {
+    mutating func beginStall(at context: borrowing Context) {
+        if expectedBack == nil { expectedBack = context.now + context.policy.stallWait }
+    }
+
+    private mutating func beginOutage(at context: borrowing Context) {
         if expectedBack == nil { expectedBack = context.now + context.parameters.reconnectWait }
     }
 
@@ -57,14 +61,17 @@ struct Dialer: Sendable {
     /// Plans the next dial. Returns whether to report the outage, because it has begun or is of another kind than before.
     mutating func backOff(reason: String, kind: Outage, at context: inout Context) -> Bool {
         if isReady, let connectedAt, Limits.isProven(connectedAt: connectedAt, at: context.now) { failures = 0 }
+        let hasTimedOut = deadline <= context.now
         // The pause counts from the start of a dial, so that one which hangs does not cost a holder its time to reclaim.
         let pauseStart = isReady ? context.now : dialledAt
         let delay = min(Limits.reconnectDelay(after: failures, random: context.random()), context.policy.probeInterval)
         phase = .backingOff(until: max(pauseStart + delay, context.now))
         lastFailure = reason
         beginOutage(at: context)
-        // A node that was never reached may have been down for long, so requests do not wait for it.
-        let wasNeverReached = connectedAt == nil && kind != .notReady
+        // A node that was never reached may have been down for long, so requests do not wait for it. A first dial that times out is
+        // like a stall, because a server that hangs for a moment cannot answer the handshake.
+        let wasNeverReached = connectedAt == nil && kind != .notReady && !hasTimedOut
+        if isFirstDial, hasTimedOut { expectedBack = dialledAt + context.policy.stallWait }
         if kind == .denied || wasNeverReached { expectedBack = .distantPast }
         failures += 1
         isFirstDial = false

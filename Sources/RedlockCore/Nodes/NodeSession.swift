@@ -4,8 +4,11 @@ struct NodeSession: Sendable {
     var dialer = Dialer()
     var inFlight: CommandsInFlight
     var trust: NodeTrust
-    /// Commands that wait for the first connection, or for a ``Confirmation``. They were never sent, so they were never applied.
-    private var queued = Deque<PendingCommand>()
+    var slowPeriod = SlowPeriod()
+    var releaseRetries = ReleaseRetries()
+    private var queued = QueuedCommands()
+    /// Until when requests wait for the node, since votes have failed for lack of a ``Confirmation``; nil if none have.
+    private var confirmationExpectedBy: Instant?
     private(set) var owed = OwedReleases()
     private(set) var recentWrites = RecentWrites()
     private var probedAt = Instant.distantPast
@@ -18,23 +21,30 @@ struct NodeSession: Sendable {
     }
 
     var isStalled: Bool { inFlight.isStalled }
-    var hasQueued: Bool { !queued.isEmpty }
-    var waitingCount: Int { inFlight.all.count + queued.count }
+    var hasQueued: Bool { !queued.all.isEmpty }
+    var waitingCount: Int { inFlight.all.count + queued.all.count }
     var isFull: Bool { waitingCount >= inFlight.limit.size }
 
     /// Whether it is connected and not stalled, and its answer to a release counts.
     var isResponsive: Bool { dialer.isReady && !isStalled && trust.alias == nil }
 
+    /// Whether it is connected, and has left no command unanswered for longer than the patience.
+    func isHealthy(at context: borrowing Context) -> Bool {
+        dialer.isReady && context.now < inFlight.waitingSince + context.policy.patience
+    }
+
     /// From when the node is expected to grant. That is never for a node which has been away for longer than a reconnect takes.
     func grantsFrom(for workload: Workload, at context: borrowing Context) -> Instant {
         let trustedFrom = trust.grantsCountFrom(for: workload, at: context)
-        guard let expectedBack = slowDialEnd(at: context) ?? dialer.expectedBack else { return trustedFrom }
+        guard let expectedBack = slowDialEnd(at: context) ?? confirmationExpectedBy ?? dialer.expectedBack else {
+            return trustedFrom
+        }
         return context.now < expectedBack ? max(trustedFrom, expectedBack) : .distantFuture
     }
 
     /// The deadline of a dial for which commands have waited beyond the connect timeout; see ``Parameters/slowDials``.
     private func slowDialEnd(at context: borrowing Context) -> Instant? {
-        guard let oldest = queued.first, oldest.sentAt + context.parameters.connectTimeout < context.now else {
+        guard let oldest = queued.all.first, oldest.sentAt + context.parameters.connectTimeout < context.now else {
             return nil
         }
         return dialer.firstDialDeadline ?? trust.confirmation.dial?.deadline
@@ -60,8 +70,12 @@ extension NodeSession {
         case send
         /// It is sent when the connection is ready and confirmed, and fails if the dial does.
         case queued
+        /// It is sent when the stall has ended, and is late until then.
+        case queuedBehindStall
         /// A release that is sent first on the next connection.
         case owed(droppedOldest: Bool)
+        /// The release of a failed attempt that never reached the node. It would only add to the load of a slow server.
+        case needless
         /// It was not sent, and will not be.
         case failed(Vote.Failure)
     }
@@ -71,10 +85,16 @@ extension NodeSession {
     /// No limit applies to releases: each other command has one release at most, and must have it.
     mutating func submit(_ pending: PendingCommand, policy: Policy) -> Submission {
         if pending.command.isRelease {
+            let hasNoKey = queued.takeUnsentOwner(pending.command.ownerID) && pending.purpose == .none
             guard dialer.isReady else { return .owed(droppedOldest: owed.add(pending)) }
+            if hasNoKey { return .needless }
             owed.resetTries()
         } else if let failure = refusal(of: pending.content, at: pending.sentAt, policy: policy) {
             return .failed(failure)
+        } else if isHeldBack(pending.content, at: pending.sentAt, policy: policy) {
+            queued.append(pending)
+            _ = queued.markLate()
+            return .queuedBehindStall
         } else if !dialer.isReady || !trust.isConfirmed(at: pending.sentAt, policy: policy) && pending.command.isVote {
             queued.append(pending)
             return .queued
@@ -83,10 +103,22 @@ extension NodeSession {
         return .send
     }
 
+    /// Whether the node has just lost data.
+    func awaitsReclaims(at now: Instant, policy: Policy) -> Bool {
+        now < trust.memory.changeSeenAt + policy.times.reaction
+    }
+
+    /// Whether a command has to wait for the end of a stall. A ``Reclaim`` does not, because it must arrive within the quarantine.
+    private func isHeldBack(_ content: PendingCommand.Content, at now: Instant, policy: Policy) -> Bool {
+        guard isStalled, !content.command.isRepair else { return false }
+        let mayReclaim = content.isRenewal && awaitsReclaims(at: now, policy: policy)
+        return !mayReclaim || !trust.isConfirmed(at: now, policy: policy)
+    }
+
     /// Why the session refuses a command other than a release; nil if it accepts the command.
     ///
     /// A repair is sent now or not at all. It is never queued, so it delays nothing else, and a lease that ends meanwhile
-    /// has nothing to take back.
+    /// has nothing to take back. An acquire does not wait for a stalled node either, because that would use up the time of its attempt.
     private func refusal(of content: PendingCommand.Content, at now: Instant, policy: Policy) -> Vote.Failure? {
         guard waitingCount < (content.isOptionalRepair ? Limits.commandsBeforeRepairs : Limits.commandsPerNode) else {
             return .overloaded
@@ -94,7 +126,7 @@ extension NodeSession {
         guard dialer.isReady else {
             return dialer.failure ?? (content.command.isRepair ? .unreachable("not connected") : nil)
         }
-        if isStalled, trust.alias == nil { return .stalled }
+        if isStalled, trust.alias == nil, content.command.isAcquire || content.isOptionalRepair { return .stalled }
         return trust.reasonNotToCount(content, sentAt: now, at: now, policy: policy)
     }
 
@@ -106,7 +138,7 @@ extension NodeSession {
         return command
     }
 
-    /// Takes the oldest command in flight, which was answered. If ``isStalled`` was true, its time-out has been counted as its vote.
+    /// Takes the oldest command in flight, which was answered.
     mutating func takeAnswered(at context: borrowing Context) -> PendingCommand {
         let answered = inFlight.takeAnswered(at: context)
         if !isStalled { dialer.endOutage() }
@@ -115,17 +147,15 @@ extension NodeSession {
 
     /// Sends a command again, with the source of its script, because the node does not know the script. Returns nil if
     /// it had the source already.
-    ///
-    /// - Parameter isLate: Whether it had timed out. Its part in the broadcast ended then, but its vote may still come.
-    mutating func resend(_ pending: PendingCommand, isLate: Bool, at context: borrowing Context) -> Command? {
+    mutating func resend(_ pending: PendingCommand, at context: borrowing Context) -> Command? {
         precondition(dialer.isReady, "a command is repeated on its own connection")
         var command = pending.command
         guard command.scriptMode != .source else { return nil }
         command.scriptMode = .source
-        let broadcast = isLate ? nil : pending.broadcast
         inFlight.append(
             PendingCommand(
-                command, purpose: pending.purpose, broadcast: broadcast, for: pending.content.workload, at: context))
+                command, purpose: pending.purpose, broadcast: pending.broadcast, for: pending.content.workload,
+                at: context))
         return command
     }
 
@@ -141,6 +171,7 @@ extension NodeSession {
 
     /// Remembers a write that the server has carried out or refused; see ``RecentWrites``.
     mutating func remember(_ write: PendingCommand.Content, in batch: borrowing Batch) {
+        guard batch.policy.parameters.quarantines else { return }
         recentWrites.add(write, at: batch.now)
         guard trust.hasReplicas else { return }
         recentWrites.watchEnd = batch.now + batch.policy.times.reaction
@@ -168,6 +199,8 @@ extension NodeSession {
     /// What to do when a connection is made or confirmed.
     struct Flush: Sendable {
         var send: [Command] = []
+        /// The acquires among them that had counted as late. The node has its veto again.
+        var pendingAgain: [Purpose] = []
         /// Queued commands that nobody wants any more.
         var unwanted: [PendingCommand] = []
         /// Queued commands that are not sent, because their votes would not count.
@@ -193,11 +226,12 @@ extension NodeSession {
         return flush
     }
 
-    /// Takes the commands out of the queue that the last confirmation covers.
+    /// Takes the commands out of the queue that the last confirmation covers, unless the node is stalled.
     mutating func flushQueue(at context: borrowing Context, isWanted: (Purpose) -> Bool) -> Flush {
         var flush = Flush()
-        while var pending = queued.first, trust.isConfirmed(at: pending.sentAt, policy: context.policy) {
-            _ = queued.removeFirst()
+        if trust.isConfirmed(at: context.now, policy: context.policy) { confirmationExpectedBy = nil }
+        while !isStalled, let first = queued.all.first, trust.isConfirmed(at: first.sentAt, policy: context.policy) {
+            var (pending, wasLate) = queued.removeFirst()
             if !isWanted(pending.purpose) {
                 flush.unwanted.append(pending)
             } else if let failure = trust.reasonNotToCount(
@@ -209,12 +243,26 @@ extension NodeSession {
                 pending.deadline = context.now + context.parameters.nodeTimeout
                 inFlight.append(pending)
                 flush.send.append(pending.command)
+                if wasLate, pending.command.isAcquire { flush.pendingAgain.append(pending.purpose) }
             }
         }
         return flush
     }
 
     mutating func removeQueued() -> [PendingCommand] { queued.removeAll() }
+
+    /// Takes a dial that has failed to confirm the server, and returns the queued commands that fail with it. None do while the answer
+    /// to a probe can confirm the server, or while the server is so slow that the next dial may well succeed.
+    mutating func recordFailedConfirmation(at context: borrowing Context) -> [PendingCommand] {
+        let isSlow = isStalled || inFlight.lastDelay > context.parameters.nodeTimeout
+        guard hasQueued, !isSlow else { return [] }
+        guard !trust.confirmation.hasEvidence else {
+            hurryProbe(at: context)
+            return []
+        }
+        confirmationExpectedBy = confirmationExpectedBy ?? context.now + context.parameters.reconnectWait
+        return removeQueued()
+    }
 
     /// What the end of a connection, or a failed dial, leaves to do.
     struct Disconnection {
@@ -231,19 +279,23 @@ extension NodeSession {
         let failure: Vote.Failure = dialer.isReady ? .connectionLost(reason) : .unreachable(reason)
         let sent = inFlight.removeAll()
         var droppedReleases = 0
-        for pending in sent.all where pending.command.isRelease {
+        for pending in sent { releaseRetries.recordUnanswered(pending.command) }
+        for pending in sent where pending.command.isRelease {
             if owed.add(pending) { droppedReleases += 1 }
         }
         owed.countFailedConnection()
+        slowPeriod = SlowPeriod()
+        confirmationExpectedBy = nil
         let isNewOutage = dialer.backOff(reason: reason, kind: kind, at: &context)
         return Disconnection(
-            undecided: sent.undecided + removeQueued(), failure: failure, droppedReleases: droppedReleases,
+            undecided: sent + removeQueued(), failure: failure, droppedReleases: droppedReleases,
             isNewOutage: isNewOutage)
     }
 
     mutating func close() {
         dialer.close()
         owed = OwedReleases()
+        releaseRetries = ReleaseRetries()
     }
 }
 
@@ -319,8 +371,16 @@ extension NodeSession {
 
     /// When to begin a confirmation, if this client holds or acquires locks.
     func confirmationDeadline(_ policy: Policy) -> Instant {
-        guard dialer.isReady, isStalled || trust.needsConfirmation(policy) else { return .distantFuture }
-        return trust.confirmation.due(isStalled: isStalled, policy: policy)
+        guard dialer.isReady else { return .distantFuture }
+        let forReplacement = trust.confirmation.due(from: replaceableFrom(policy), policy: policy)
+        guard trust.needsConfirmation(policy) else { return forReplacement }
+        return min(forReplacement, trust.confirmation.due(waitingSince: inFlight.waitingSince, policy: policy))
+    }
+
+    /// From when a new connection that answers shows that the open one is dead, as it is after a NAT has dropped it.
+    func replaceableFrom(_ policy: Policy) -> Instant {
+        inFlight.replaceableFrom(
+            connectedAt: dialer.connectedAt, silence: policy.silenceBeforeReplacement(of: trust.node))
     }
 }
 
@@ -331,14 +391,14 @@ extension NodeSession {
         case connect
         /// Close the connection for this reason.
         case disconnect(reason: String, Outage)
-        case timedOut(PendingCommand)
+        case late([PendingCommand])
         case quarantineOver
         case beginConfirmation
         case confirmationTimedOut
         /// Check again whether the server has its vote under another name.
         case resolveAlias
-        /// Read the node's clock, or probe the server.
-        case send(Command)
+        /// Read the node's clock, probe the server, or repeat releases.
+        case send([Command])
     }
 
     /// Whether the server is probed and confirmed although no vote is being sent.
@@ -351,6 +411,7 @@ extension NodeSession {
         var deadline = min(dialer.deadline, inFlight.silenceDeadline(policy))
         deadline = min(deadline, inFlight.nextTimeout)
         deadline = min(deadline, trust.deadline(policy))
+        if takesQuestions { deadline = min(deadline, releaseRetries.deadline) }
         if let end = recentWrites.watchEnd { deadline = min(deadline, end) }
         if isWatched(isHolding: isHolding) {
             deadline = min(deadline, confirmationDeadline(policy))
@@ -367,10 +428,10 @@ extension NodeSession {
     {
         let receivedUntil = min(receivedUntil, context.now)
         if inFlight.nextTimeout <= receivedUntil {
-            dialer.beginOutage(at: context)
-            // A server that hangs may be replaced without a reset, so a holder begins to dial.
-            trust.confirmation.dropEvidence()
-            return .timedOut(inFlight.timeOutNext())
+            let late = inFlight.timeOutNext()
+            guard isStalled else { return .late([late]) }
+            dialer.beginStall(at: context)
+            return .late([late] + queued.markLate())
         }
         if trust.endQuarantineIfOver(at: context.now) { return .quarantineOver }
         if trust.confirmation.timeout <= receivedUntil { return .confirmationTimedOut }
@@ -378,8 +439,13 @@ extension NodeSession {
         let isWatched = isWatched(isHolding: isHolding)
         if isWatched, confirmationDeadline(context.policy) <= context.now { return .beginConfirmation }
         if dialer.phase != .closed, let alias = trust.alias, alias.until <= context.now { return .resolveAlias }
-        if isHolding, let command = sampleIfDue(at: context) { return .send(command) }
-        if isWatched, let command = probeIfDue(at: context) { return .send(command) }
+        if isHolding, let command = sampleIfDue(at: context) { return .send([command]) }
+        if isWatched, let command = probeIfDue(at: context) { return .send([command]) }
+        if takesQuestions, releaseRetries.deadline <= context.now {
+            let releases = releaseRetries.takeDue(at: context)
+            for release in releases { inFlight.append(release) }
+            return .send(releases.map(\.command))
+        }
         if inFlight.silenceDeadline(context.policy) <= receivedUntil {
             return .disconnect(reason: "it stopped answering", .unreachable)
         }

@@ -5,8 +5,10 @@
 struct Nodes: Sendable {
     /// What the other parts must learn about a node.
     enum Event: Sendable {
-        /// A command gets no answer.
+        /// A command is late, or gets no answer.
         case failed(Purpose, Vote.Failure)
+        /// A queued acquire that was late has been sent.
+        case pendingAgain(Purpose)
         /// Its keys may end this much too early: by a gain of its clock, or by `forever` after a loss of data.
         case keysShortened(by: Nanoseconds)
         /// The time from which it is expected to grant has changed.
@@ -98,8 +100,23 @@ extension Nodes {
         return GrantQuorum(majority: policy.quorum, voters: distinct, recovering: recovering, workload: workload)
     }
 
+    /// The nodes whose grants do not count now, because the quarantine of a successor may be over.
+    func unconfirmed(at context: borrowing Context) -> NodeSet {
+        context.parameters.confirmed.filter {
+            sessions[$0].trust.confirmation.confirmedAt + context.policy.longestAttempt <= context.now
+        }
+    }
+
+    /// The healthy nodes whose grants count at this instant.
+    func voting(by instant: Instant, at context: borrowing Context) -> NodeSet {
+        all.filter {
+            sessions[$0].isHealthy(at: context)
+                && sessions[$0].trust.grantsCountFrom(for: .request, at: context) <= instant
+        }
+    }
+
     /// The nodes that are expected to grant at this instant.
-    func granting(_ workload: Workload, by instant: Instant, at context: borrowing Context) -> NodeSet {
+    private func granting(_ workload: Workload, by instant: Instant, at context: borrowing Context) -> NodeSet {
         all.filter { sessions[$0].grantsFrom(for: workload, at: context) <= instant }
     }
 
@@ -116,7 +133,7 @@ extension Nodes {
         return changes.filter { (context.now ..< .distantFuture).contains($0) && canWin(at: $0) }.min() ?? context.now
     }
 
-    func owedReleases(of node: Int) -> Int { sessions[node].owed.count }
+    func owedReleases(of node: Int) -> Int { sessions[node].owed.count + sessions[node].releaseRetries.count }
 
     /// Reads the clocks that have not been read lately.
     mutating func sampleClocks(_ batch: inout Batch) {
@@ -142,10 +159,15 @@ extension Nodes {
     /// All nodes but second names of a server.
     var distinct: NodeSet { all.filter { sessions[$0].trust.alias == nil } }
 
-    /// Whether a shutdown has to wait. A key that stays on a minority keeps nobody out, so late nodes are awaited only if the
-    /// others make no quorum.
+    /// Whether a shutdown has to wait. A key that stays on a minority keeps nobody out, so late nodes and failed releases are awaited only
+    /// if the other nodes make no quorum.
     func awaitsReleases(_ policy: Policy) -> Bool {
-        let late = policy.quorum.isMet(by: all.filter(isResponsive)) ? NodeSet() : policy.parameters.unpipelined
+        let responsive = all.filter(isResponsive)
+        let retrying = responsive.filter {
+            policy.parameters.awaitsReleaseRetries && sessions[$0].releaseRetries.delaysShutdown
+        }
+        if !retrying.isEmpty, !policy.quorum.isMet(by: responsive.subtracting(retrying)) { return true }
+        let late = policy.quorum.isMet(by: responsive) ? NodeSet() : policy.parameters.unpipelined
         return all.contains { sessions[$0].awaitsReleases(includingLate: late.contains($0)) }
     }
 
@@ -178,6 +200,7 @@ extension Nodes {
         recoveryEnd = max(recoveryEnd, sessions[node].trust.memory.recoveryEnd(batch.policy))
         post(.availabilityChanged, of: node)
         guard hasLostData(node, since: before.changeSeenAt) else { return }
+        sessions[node].inFlight.restoreLimit()
         let writes = sessions[node].repeatWrites(at: batch.context)
         batch.send(writes, to: node)
         post(.keysShortened(by: .forever), of: node)
@@ -194,8 +217,10 @@ extension Nodes {
 extension Nodes {
     private mutating func beginConfirmation(_ node: Int, into batch: inout Batch) {
         let connection = newConnection()
-        sessions[node].trust.confirmation.beginDial(
-            connection, at: batch.now, timeout: batch.policy.dialTimeout(of: node))
+        // On a busy server, the handshake waits in the same queue as the commands.
+        let timeout = max(
+            batch.policy.dialTimeout(of: node), min(sessions[node].inFlight.lastDelay, batch.policy.patience) * 2)
+        sessions[node].trust.confirmation.beginDial(connection, at: batch.now, timeout: timeout)
         batch.directives.append(.beginConfirmation(node: node, connection))
     }
 
@@ -214,9 +239,10 @@ extension Nodes {
         guard let start = endConfirmation(node, into: &batch), let seen = sessions[node].trust.memory.seen else {
             return
         }
-        guard !sessions[node].trust.memory.isUnchanged(facts) else {
-            guard !sessions[node].inFlight.hasFallenSilent(by: start, connectedAt: sessions[node].dialer.connectedAt)
-            else {
+        // A dial to PostgreSQL reads no record, so only the name tells a copy from the original.
+        let isSameProcess = facts.name == nil || seen.name == nil || facts.name == seen.name
+        if isSameProcess, sessions[node].trust.memory.isUnchanged(facts) {
+            guard start < sessions[node].replaceableFrom(batch.policy) else {
                 return disconnect(node, reason: "it answers only on a new connection", kind: .unreachable, into: &batch)
             }
             if sessions[node].hasQueued { post(.availabilityChanged, of: node) }
@@ -233,18 +259,21 @@ extension Nodes {
         disconnect(node, reason: reason, kind: .unreachable, discardUnsent: !isDeposed, into: &batch)
     }
 
-    /// The open connection stays until a vote would have to wait for a confirmation that does not come.
-    private mutating func failConfirmation(_ node: Int, reason: String, kind: Outage, into batch: inout Batch) {
+    /// The open connection stays: it carries releases, and its next probe may bring evidence.
+    private mutating func failConfirmation(_ node: Int, reason: String, isDenied: Bool = false, into batch: inout Batch)
+    {
         endConfirmation(node, into: &batch)
-        guard sessions[node].hasQueued else { return }
-        // With evidence, the answer to a probe lets the votes go.
-        guard !sessions[node].trust.confirmation.hasEvidence else {
-            return sessions[node].hurryProbe(at: batch.context)
-        }
-        disconnect(node, reason: "a new connection fails: \(reason)", kind: kind, into: &batch)
+        let unconfirmed = sessions[node].recordFailedConfirmation(at: batch.context)
+        if isDenied, !unconfirmed.isEmpty { connectionDenials.recordDenial(by: node, at: batch.now) }
+        fail(unconfirmed, on: node, with: .unreachable("a new connection fails: \(reason)"), into: &batch)
     }
 
     private mutating func sendQueued(to node: Int, isWanted: (Purpose) -> Bool, into batch: inout Batch) {
+        if sessions[node].trust.isConfirmed(at: batch.now, policy: batch.policy) { connectionDenials.forget(node) }
+        // On a slow node, the last confirmation may be too old by the time of the answers.
+        if sessions[node].hasQueued, let probe = sessions[node].probeIfDue(at: batch.context) {
+            batch.send([probe], to: node)
+        }
         carryOut(sessions[node].flushQueue(at: batch.context, isWanted: isWanted), on: node, into: &batch)
     }
 }
@@ -267,6 +296,7 @@ extension Nodes {
         let isVote = command.isVote
         var sent = NodeSet()
         var asked = NodeSet()
+        var late = NodeSet()
         var failed: [NodeFailure] = []
         for node in nodes {
             if isVote, let sample = sessions[node].sampleIfDue(at: batch.context) {
@@ -284,6 +314,10 @@ extension Nodes {
                 asked.insert(node)
             case .queued:
                 asked.insert(node)
+            case .queuedBehindStall:
+                late.insert(node)
+                failed.append((node, .timedOut))
+            case .needless: break
             case .owed(let droppedOldest):
                 if droppedOldest { batch.report(.releaseDropped(node: node)) }
             case .failed(let failure):
@@ -294,7 +328,7 @@ extension Nodes {
             commands &+= asked.count
             batch.directives.append(.broadcast(command, to: sent, id: id, awaiting: asked))
         }
-        return (asked, failed)
+        return (asked.union(late), failed)
     }
 
     /// Matches an answer with the oldest command in flight, and returns that command and its vote; nil if there is no vote to count.
@@ -311,25 +345,28 @@ extension Nodes {
             disconnect(node, reason: "it sent an unexpected reply", kind: .unreachable, into: &batch)
             return nil
         }
-        let hasTimedOut = sessions[node].isStalled
+        let wasStalled = sessions[node].isStalled
         let sent = takeAnswered(from: node, into: &batch)
+        // Last, because this answer may show a loss of data, or end the connection.
+        defer {
+            if wasStalled, !sessions[node].isStalled {
+                post(.availabilityChanged, of: node)
+                sendQueued(to: node, isWanted: isWanted, into: &batch)
+            }
+        }
 
         let needsSource = answer.errorKind == .unknownScript
         if needsSource, isWanted(sent.purpose),
-            let withSource = sessions[node].resend(sent, isLate: hasTimedOut, at: batch.context)
+            let withSource = sessions[node].resend(sent, at: batch.context)
         {
             batch.directives.append(.send(withSource, to: node))
             return nil
         }
-        // A time-out has ended the part already.
-        if !hasTimedOut { batch.endPart(of: sent.broadcast, on: node) }
+        batch.endPart(of: sent.broadcast, on: node)
 
         let isConsumed = updateNode(node, with: answer, to: sent, isWanted: isWanted, into: &batch)
         if isConsumed { return nil }
-        if case .adminRequest = sent.purpose {
-            // The admin request has counted the time-out instead of this answer.
-            if hasTimedOut { return nil }
-        } else if case .failed(let error) = answer, error.kind == .replica {
+        if case .failed(let error) = answer, error.kind == .replica, !sent.purpose.isAdminRequest {
             // The vote comes after the end of the connection, so that its request waits for the reconnect.
             disconnect(node, reason: Handshake.replica, kind: .turnedAway, into: &batch)
             post(.failed(sent.purpose, error.failure), of: node)
@@ -339,15 +376,13 @@ extension Nodes {
         return (sent.content, vote)
     }
 
-    /// Removes the oldest command in flight, and reports if its answer ends a stall.
+    /// Removes the oldest command in flight, and reports if its answer ends a ``SlowPeriod``.
     private mutating func takeAnswered(from node: Int, into batch: inout Batch) -> PendingCommand {
-        let wasStalled = sessions[node].isStalled
-        let answered = sessions[node].takeAnswered(at: batch.context)
-        if wasStalled, !sessions[node].isStalled {
+        let isLate = sessions[node].inFlight.hasLate
+        if sessions[node].slowPeriod.recordAnswer(isLate: isLate, at: batch.context) {
             batch.report(.answersAgain(node: node))
-            post(.availabilityChanged, of: node)
         }
-        return answered
+        return sessions[node].takeAnswered(at: batch.context)
     }
 
     /// Records what an answer says about the node itself. Returns true if no request awaits the answer: for a clock sample, a probe, or
@@ -372,9 +407,10 @@ extension Nodes {
             return true
         case .verb(.acquire) where answer.errorKind == .denied: acquireDenials.recordDenial(by: node, at: batch.now)
         case .verb(.acquire): acquireDenials.recordAcceptance(by: node)
-        case .verb(.release(.nothing)) where batch.policy.parameters.quarantines && answer.vote != .missing,
-            .write where batch.policy.parameters.quarantines:
-            sessions[node].remember(sent.content, in: batch)
+        case .verb(.release(.nothing)):
+            sessions[node].releaseRetries.record(answer, to: sent.content, at: batch.now)
+            if answer.vote != .missing { sessions[node].remember(sent.content, in: batch) }
+        case .write: sessions[node].remember(sent.content, in: batch)
         default: break
         }
         return false
@@ -388,14 +424,16 @@ extension Nodes {
     /// So a slow minority does not set the pace, and an outage is reported at once.
     ///
     /// - Parameter waitsForStalled: Whether to wait for stalled nodes too. Otherwise one stall would fail a whole backlog.
-    func hasCapacity(_ policy: Policy, waitsForStalled: Bool) -> Bool {
+    func hasCapacity(at context: borrowing Context, waitsForStalled: Bool) -> Bool {
+        let policy = context.policy
         if !waitsForStalled, !sessions.indices.contains(where: { sessions[$0].isFull }) { return true }
         var free = NodeSet()
         var busy = NodeSet()
         for node in all where sessions[node].mayVoteSoon {
-            if sessions[node].isFull || waitsForStalled && sessions[node].isStalled {
+            let isStalled = sessions[node].isStalled && !sessions[node].awaitsReclaims(at: context.now, policy: policy)
+            if sessions[node].isFull || waitsForStalled && isStalled {
                 busy.insert(node)
-            } else if !sessions[node].isStalled {
+            } else if !isStalled {
                 free.insert(node)
             }
         }
@@ -438,7 +476,7 @@ extension Nodes {
         if sessions[node].trust.confirmation.dial?.connection == connection {
             switch handshake.primary {
             case .success(let facts): return confirm(node, by: facts, isWanted: isWanted, into: &batch)
-            case .failure(let error): return failConfirmation(node, reason: error.text, kind: .turnedAway, into: &batch)
+            case .failure(let error): return failConfirmation(node, reason: error.text, into: &batch)
             }
         }
         guard case .connecting(connection, _) = sessions[node].dialer.phase else { return }
@@ -464,6 +502,7 @@ extension Nodes {
 
     private mutating func carryOut(_ flush: NodeSession.Flush, on node: Int, into batch: inout Batch) {
         batch.send(flush.send, to: node)
+        for purpose in flush.pendingAgain { post(.pendingAgain(purpose), of: node) }
         for entry in flush.unwanted { batch.endPart(of: entry.broadcast, on: node) }
         for (entry, failure) in flush.failed { fail([entry], on: node, with: failure, into: &batch) }
     }
@@ -473,7 +512,7 @@ extension Nodes {
     ) {
         if subscriptions[node].connection == connection { return backOffListener(node, into: &batch) }
         if sessions[node].trust.confirmation.dial?.connection == connection {
-            return failConfirmation(node, reason: reason, kind: kind, into: &batch)
+            return failConfirmation(node, reason: reason, isDenied: kind == .denied, into: &batch)
         }
         guard connection == sessions[node].dialer.connection else { return }
         let end = sessions[node].endConnection(reason: reason, kind: kind, at: &batch.context)
@@ -600,7 +639,6 @@ extension Nodes {
     /// The progress of one node through one timer input.
     struct Timer {
         fileprivate let node: Int
-        fileprivate let wasStalled: Bool
         fileprivate let receivedUntil: Instant
         fileprivate var stepsLeft: Int
     }
@@ -608,7 +646,7 @@ extension Nodes {
     func beginTimer(of node: Int, receivedUntil: Instant = .distantFuture) -> Timer {
         // Each command times out once.
         Timer(
-            node: node, wasStalled: sessions[node].isStalled, receivedUntil: receivedUntil,
+            node: node, receivedUntil: receivedUntil,
             stepsLeft: sessions[node].waitingCount + Limits.callsPerTimer)
     }
 
@@ -620,23 +658,21 @@ extension Nodes {
         guard timer.stepsLeft > 0,
             let step = sessions[node].handleTimer(
                 at: batch.context, isHolding: isHolding, receivedUntil: timer.receivedUntil)
-        else {
-            if !timer.wasStalled, sessions[node].isStalled { batch.report(.stalled(node: node)) }
-            return false
-        }
+        else { return false }
         timer.stepsLeft -= 1
         if sessions[node].isStalled != wasStalled { post(.availabilityChanged, of: node) }
         switch step {
         case .quarantineOver: batch.report(.quarantineOver(node: node))
         case .beginConfirmation: beginConfirmation(node, into: &batch)
         case .confirmationTimedOut:
-            failConfirmation(node, reason: "connection timed out", kind: .unreachable, into: &batch)
+            failConfirmation(node, reason: "connection timed out", into: &batch)
         case .resolveAlias: sessions.resolveAlias(of: node, into: &batch)
-        case .send(let command): batch.directives.append(.send(command, to: node))
+        case .send(let commands): batch.send(commands, to: node)
         case .connect: connect(node, into: &batch)
         case .disconnect(let reason, let kind): disconnect(node, reason: reason, kind: kind, into: &batch)
-        case .timedOut(let entry):
-            fail([entry] + sessions[node].removeQueued(), on: node, with: .timedOut, into: &batch)
+        case .late(let commands):
+            if sessions[node].slowPeriod.recordTimeout(at: batch.now) { batch.report(.stalled(node: node)) }
+            fail(commands, on: node, with: .timedOut, into: &batch)
         }
         return true
     }

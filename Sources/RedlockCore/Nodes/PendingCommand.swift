@@ -6,11 +6,16 @@ struct PendingCommand: Sendable {
         let purpose: Purpose
         /// Whose quarantine applies.
         let workload: Workload
+        /// How often this release was sent before; see ``ReleaseRetries``.
+        let retries: Int
 
-        init(_ command: consuming Command, purpose: Purpose = .none, for workload: Workload = .request) {
+        init(
+            _ command: consuming Command, purpose: Purpose = .none, for workload: Workload = .request, retries: Int = 0
+        ) {
             self.command = command
             self.purpose = purpose
             self.workload = workload
+            self.retries = retries
         }
 
         /// Whether it renews a key, or reclaims one for a renewal.
@@ -22,7 +27,7 @@ struct PendingCommand: Sendable {
 
     let content: Content
     /// Nil if no broadcast waits for it.
-    let broadcast: BroadcastID?
+    var broadcast: BroadcastID?
     var sentAt: Instant
     var deadline: Instant
 
@@ -32,10 +37,10 @@ struct PendingCommand: Sendable {
     /// A command that is sent now, and times out after the node timeout.
     init(
         _ command: consuming Command, purpose: Purpose = .none, broadcast: BroadcastID? = nil,
-        for workload: Workload = .request,
+        for workload: Workload = .request, retries: Int = 0,
         at context: borrowing Context
     ) {
-        content = Content(command, purpose: purpose, for: workload)
+        content = Content(command, purpose: purpose, for: workload, retries: retries)
         self.broadcast = broadcast
         sentAt = context.now
         deadline = context.now + context.parameters.nodeTimeout

@@ -80,9 +80,11 @@ extension LockSession {
 
     /// An adoption only renews keys, and renewals count on a recovering node too.
     private func grantQuorum(_ effects: borrowing Effects) -> GrantQuorum {
-        effects.nodes.grantQuorum(
-            for: request.workload, at: adoption == nil ? machine.attempt.askedAt : .distantFuture,
-            policy: effects.policy)
+        guard adoption == nil else { return GrantQuorum(majority: effects.policy.quorum, voters: effects.nodes.all) }
+        var quorum = effects.nodes.grantQuorum(
+            for: request.workload, at: machine.attempt.askedAt, policy: effects.policy)
+        quorum.unconfirmed = effects.nodes.unconfirmed(at: effects.context)
+        return quorum
     }
 
     private mutating func carryOut(_ action: LockMachine.AttemptAction, effects: inout Effects) -> Outcome? {

@@ -4,8 +4,17 @@ extension LockSession {
     mutating func handleLeaseTimer(effects: inout Effects) {
         switch machine.handleLeaseTimer(at: effects.context) {
         case .lost(let reason): announceLoss(reason, effects: &effects)
-        case .stillHeld: repairIfDue(effects: &effects)
+        case .stillHeld:
+            refuseOverdueExtensions(effects: &effects)
+            repairIfDue(effects: &effects)
         }
+    }
+
+    private mutating func refuseOverdueExtensions(effects: inout Effects) {
+        let callers = machine.takeOverdueCallers(at: effects.now)
+        guard !callers.isEmpty, let renewal = machine.lease.renewal else { return }
+        explanation = LeaseExplanation(renewal)
+        effects.answer(.notExtended(id, extensionRefusal(.notExtended, at: effects.context), callers: callers))
     }
 
     /// Renews the lease for a caller, so that it is valid for `ttl` from now.
@@ -15,9 +24,9 @@ extension LockSession {
     }
 
     mutating func sendRenewal(effects: inout Effects) {
-        guard let renewal = machine.takeRenewalToSend(at: effects.now) else { return }
+        guard let (renewal, nodes) = machine.takeRenewalToSend(at: effects.now) else { return }
         let command = command(.extend(milliseconds: renewal.ttl.millisecondsRoundedUp))
-        let sent = effects.send(command, to: effects.nodes.all, purpose: .extend(id, round: renewal.round))
+        let sent = effects.send(command, to: nodes, purpose: .extend(id, round: renewal.round))
         effects.report(sent.failed, of: id)
         carryOut(machine.recordRenewalFailures(sent.failed, at: &effects.context), effects: &effects)
     }
@@ -124,7 +133,7 @@ extension LockSession {
 
     /// Acts on a node that has lost its data, or whose clock has gained. An attempt loses the node's grant if that begins a quarantine. A
     /// holder renews at once, which will ``Reclaim`` the key after a loss of data. A renewal that is under way may have passed the node by, so
-    /// another follows it.
+    /// it asks the node again, and another follows it.
     ///
     /// - Parameter shortening: By how much the node's keys may end early.
     mutating func handleShortenedKeys(on node: Int, by shortening: Nanoseconds, effects: inout Effects) -> Outcome? {
@@ -136,6 +145,7 @@ extension LockSession {
         }
         let canWaitForRenewal = machine.lease.wantsRenewal && shortening <= effects.policy.drift(of: request.ttl)
         if keys.key(on: node) != nil, !canWaitForRenewal {
+            machine.repeatRenewal(on: node)
             machine.renew(ttl: machine.lease.extraRenewalTTL(at: effects.now), for: [], at: effects.context)
         }
         return nil
@@ -160,6 +170,7 @@ extension LockSession {
 
     @discardableResult
     private mutating func announceLoss(_ reason: Loss.Reason, votes: [Vote]? = nil, effects: inout Effects) -> Loss {
+        if let renewal = machine.lease.renewal, !renewal.tally.late.isEmpty { explanation = LeaseExplanation(renewal) }
         let loss = explanation.loss(
             reason, of: machine.lease, votes: votes, confirmedAt: keys.latest.start, at: effects.context)
         let held = effects.now - machine.lease.wonAt

@@ -5,7 +5,7 @@ extension LockSession {
     mutating func release(effects: inout Effects) {
         precondition(!machine.isUndecided, "only a lease is released")
         guard machine.canRelease else { return }
-        let targets = machine.beginRelease()
+        let targets = machine.beginRelease(at: effects.context)
         refuseExtensions(.released, effects: &effects)
         minimumHold.beginRelease(of: machine.lease, length: request.minimumHold, at: effects.context)
         var command = command(.release(keeping: minimumHold.keptKey(at: effects.now)))
@@ -64,10 +64,11 @@ extension LockSession {
         }
     }
 
-    private mutating func endRelease(effects: inout Effects) {
+    mutating func endRelease(effects: inout Effects) {
         machine.end()
         let held = effects.now - machine.lease.wonAt
-        effects.report(.released(id, held: held))
+        let isConfirmed = effects.policy.quorum.isMet(by: machine.release.confirmed)
+        effects.report(isConfirmed ? .released(id, held: held) : .releaseFailed(id, held: held))
         effects.answer(.released(id))
     }
 

@@ -82,23 +82,24 @@ struct LockSession: Sendable {
         case (.idle, .queued): request.deadline
         case (.idle, .nextAttempt(let instant)): instant
         case (.idle, .overdue), (.ended, _): .distantFuture
-        case (.acquiring, _): machine.attemptDeadline(policy)
+        case (.acquiring, _): min(machine.attemptDeadline(policy), machine.patienceEnd(policy))
         case (.held, _):
             min(
                 min(machine.leaseDeadline(policy), repairs.deadline(for: machine.lease)),
                 risk.deadline(for: machine.lease, keys: keys))
         case (.lost, _): releasesAtExpiry ? machine.lease.validUntil : .distantFuture
-        case (.releasing, _): minimumHold.nextTry
+        case (.releasing, _): minimumHold.keepsKey ? minimumHold.nextTry : machine.release.deadline
         }
     }
 
     /// Does what is due at the ``deadline(_:)``. For an idle machine, ``Requests`` does that.
     mutating func handleTimer(effects: inout Effects) -> Outcome? {
         switch machine.state {
-        case .acquiring: return failAttempt(.expired, effects: &effects)
+        case .acquiring: return failAttempt(machine.attempt.isOverdue ? .unavailable : .expired, effects: &effects)
         case .held: handleLeaseTimer(effects: &effects)
         case .lost: release(effects: &effects)
-        case .releasing: retryMinimumHold(effects: &effects)
+        case .releasing where minimumHold.keepsKey: retryMinimumHold(effects: &effects)
+        case .releasing: endRelease(effects: &effects)
         case .idle, .ended: break
         }
         return nil

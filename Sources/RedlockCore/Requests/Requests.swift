@@ -104,7 +104,7 @@ extension Requests {
 
     /// Begins an attempt, or lets it wait for capacity.
     private mutating func tryNow(_ index: Int, effects: inout Effects) {
-        guard backlog.mustWait(effects.nodes, policy: effects.policy) else {
+        guard backlog.mustWait(effects.nodes, at: effects.context) else {
             return beginAttempt(index, effects: &effects)
         }
         guard backlog.addAttempt(of: &locks[index], nodes: effects.nodes, at: effects.context) else {
@@ -236,6 +236,7 @@ extension Requests {
     mutating func receive(_ event: Nodes.Event, of node: Int, effects: inout Effects) {
         switch event {
         case .failed(let purpose, let failure): record(.failed(failure), from: node, for: purpose, effects: &effects)
+        case .pendingAgain(let purpose): record(.pending, from: node, for: purpose, effects: &effects)
         case .keysShortened(let time):
             for index in locks.used {
                 followUp(
@@ -296,7 +297,7 @@ extension Requests {
     mutating func applyChanges(effects: inout Effects) {
         while let index = locks.nextChange() {
             // A renewal that fails at once may begin the next one.
-            while locks[index].machine.hasUnsentRenewal, !backlog.mustWait(effects.nodes, policy: effects.policy) {
+            while locks[index].machine.hasUnsentRenewal, !backlog.mustWait(effects.nodes, at: effects.context) {
                 locks[index].sendRenewal(effects: &effects)
             }
             if locks[index].machine.hasUnsentRenewal { backlog.addRenewal(of: locks[index], policy: effects.policy) }
@@ -312,7 +313,9 @@ extension Requests {
 
     /// Returns false if the backlog is empty, or the nodes have no capacity.
     private mutating func admitNext(effects: inout Effects) -> Bool {
-        guard !backlog.isEmpty, effects.nodes.hasCapacity(effects.policy, waitsForStalled: true) else { return false }
+        guard !backlog.isEmpty, effects.nodes.hasCapacity(at: effects.context, waitsForStalled: true) else {
+            return false
+        }
         switch backlog.admit(locks, at: effects.context) {
         case .attempt(let index): beginAttempt(index, effects: &effects)
         case .renewal(let index): locks[index].sendRenewal(effects: &effects)

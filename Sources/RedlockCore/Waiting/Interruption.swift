@@ -1,7 +1,7 @@
 /// The time for which a request waits for the nodes, and not for another holder.
 ///
-/// A reconnect or a quarantine ends by itself, and soon. To fail every request meanwhile would turn a pause into an outage. The rule:
-/// *while no attempt can win for one of these reasons, the request's wait stands still, for one reconnect and one quarantine in all.*
+/// A stall, a reconnect or a quarantine ends by itself, and soon. To fail every request meanwhile would turn a pause into an outage. The rule:
+/// *while no attempt can win for one of these reasons, the request's wait stands still, for one stall or reconnect and one quarantine in all.*
 /// An interruption that will take longer is an outage, and the wait runs on.
 struct Interruption: Sendable {
     /// When the last one has ended, or is expected to.
@@ -29,7 +29,8 @@ struct Interruption: Sendable {
 
 extension Policy {
     fileprivate func longestInterruption(for workload: Workload) -> Nanoseconds {
-        parameters.reconnectWait + parameters.slowDials.timeout
-            + (parameters.quarantines ? times.length(after: .lostData, for: workload) : .zero)
+        // A slow server stalls again and again, so there must be time for a second stall even without a quarantine.
+        stallWait + parameters.slowDials.timeout
+            + (parameters.quarantines ? times.length(after: .lostData, for: workload) : patience)
     }
 }

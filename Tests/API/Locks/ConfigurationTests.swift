@@ -101,7 +101,7 @@ struct ConfigurationTests {
         #expect(parameters.nodes == 5)
         #expect(parameters.nodeTimeout == .milliseconds(250))
         #expect(parameters.connectTimeout == .milliseconds(1_500))
-        #expect(parameters.silenceTimeout == .milliseconds(2_500))
+        #expect(parameters.silenceTimeout == .seconds(3))
         #expect(parameters.retryDelay == .microseconds(1_500))
         #expect(parameters.retryJitter == Nanoseconds(7))
         #expect(parameters.driftPartsPerMillion == 20_000)

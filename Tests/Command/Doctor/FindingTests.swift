@@ -68,11 +68,12 @@ struct FindingTests {
             $0.refusals["+set"] = "OOM command not allowed when used memory > 'maxmemory'."
         },
         Case(.refusesWrites, .problem, costsVote: true, "MISCONF") { $0.refusals["+set"] = "MISCONF disk" },
-        Case(.slowForTimeout, .problem, costsVote: true, "takes 600 ms") {
-            $0.roundTrips = [600_000, 90_000, 650_000]
+        Case(.slowForTimeout, .problem, costsVote: true, "an attempt may take 3") {
+            $0.roundTrips = [1_600_000, 90_000, 1_650_000]
         },
         Case(.slow, .warning, "650 ms at worst") { $0.roundTrips = [300, 650_000, 200] },
         Case(.slow, .warning, "takes 125 ms") { $0.roundTrips = [125_000] },
+        Case(.slow, .warning, "takes 600 ms") { $0.roundTrips = [600_000, 90_000, 650_000] },
         Case(.busy, .warning, "90 % of the time, now") {
             $0.stats["instantaneous_eventloop_cycles_per_sec"] = "900"
             $0.stats["instantaneous_eventloop_duration_usec"] = "1000"

@@ -487,13 +487,13 @@ struct FencingTests {
         }
     }
 
-    @Test("A raise has its own node timeout")
+    @Test("A raise is awaited until the patience of its attempt ends")
     func nodeTimeout() {
         play(nodes: 1) { script in
             script.acquire(wallClock: 5_000)
             script.advance(by: .milliseconds(60))
             script.reply(0, .tooLow(9_000))
-            script.advance(by: .milliseconds(99))
+            script.advance(by: .milliseconds(539))
             #expect(script.takeAnswers() == [])
             script.advance(by: .milliseconds(1))
             #expect(refusal(script.takeAnswers()) == Refusal(reason: .unavailable, attempts: 1, votes: [.timedOut]))
@@ -533,7 +533,7 @@ struct FencingTests {
             script.acquire(ttl: .seconds(10), wait: .seconds(5), wallClock: 5_000)
             script.reply(0, .tooLow(9_000))
             #expect(script.unanswered(0).map(\.operation) == [.verb(.raise(to: 9_001))])
-            script.advance(by: .milliseconds(100))
+            script.advance(by: .milliseconds(600))
             #expect(script.unanswered(0).map(\.operation) == [.verb(.raise(to: 9_001)), .verb(.release())])
             // The next attempt starts and fails before the node answers anything.
             script.advance(by: .milliseconds(250))

@@ -57,13 +57,13 @@ struct ReleaseTests {
         }
     }
 
-    @Test("A silent majority delays the caller by at most the node timeout")
+    @Test("A silent majority delays the caller by at most the patience")
     func silentMajority() {
         play(nodes: 3) { script in
             let lock = script.hold()
             script.release(lock)
             script.reply(0, .granted)
-            script.advance(by: .milliseconds(100) - Nanoseconds(1))
+            script.advance(by: .milliseconds(600) - Nanoseconds(1))
             #expect(script.takeAnswers() == [])
             script.advance(by: Nanoseconds(1))
             #expect(script.takeAnswers() == [.released(lock)])

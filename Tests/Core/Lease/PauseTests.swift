@@ -235,7 +235,6 @@ struct PauseTests {
             script.timer()
             #expect(refusal(script)?.reason == .unavailable)
             #expect(refusal(script)?.pause == .milliseconds(2_900))
-            #expect(refusal(script)?.votes == .counts((.timedOut, 2), (.pending, 1)))
         }
     }
 
@@ -249,7 +248,7 @@ struct PauseTests {
             script.timer()
             #expect(failedExtension(script)?.reason == .notExtended)
             #expect(failedExtension(script)?.pause == .milliseconds(2_900))
-            #expect(failedExtension(script)?.votes == [.timedOut, .timedOut, .granted])
+            #expect(failedExtension(script)?.votes.map(\.isFailure) == [true, true, false])
         }
     }
 

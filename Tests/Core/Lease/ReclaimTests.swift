@@ -226,7 +226,7 @@ struct ReclaimTests {
     @Test("A holder opens a new connection when its server hangs, and retries at once after a timeout")
     func hangs() {
         play(replicas: 1) { script, _ in
-            script.advance(by: .milliseconds(1_100))
+            script.advance(by: .milliseconds(1_500))
             #expect(script.isConfirming(0))
             for _ in 1...200 {
                 script.advance(by: .milliseconds(73))

@@ -41,17 +41,16 @@ struct LoadTests {
     }
 
     @Test(
-        "The backlog waits until a stalled node has answered all timed-out commands, even if it has capacity"
+        "The backlog waits until a stalled node has answered all timed-out votes, even if it has capacity"
     )
     func capacityDuringStall() {
         play(nodes: 1, { $0.inFlightLimit = 4...4 }) { script in
             for key in ["a", "b", "c", "d", "e"] { script.acquire(key, wait: .seconds(5), attempts: 1) }
-            // Four attempts time out, and then their releases.
+            // Four attempts time out.
             script.advance(by: .milliseconds(250))
-            for _ in 0..<4 { script.reply(0, .refused()) }
-            for _ in 0..<3 { script.reply(0, .missing) }
-            #expect(script.unanswered(0).count == 1 && !script.engine.requests.backlog.isEmpty)
-            script.reply(0, .missing)
+            for _ in 0..<3 { script.reply(0, .granted) }
+            #expect(!script.engine.requests.backlog.isEmpty)
+            script.reply(0, .granted)
             #expect(names(script.unanswered(0)) == ["e"])
         }
     }
@@ -171,7 +170,7 @@ struct LoadTests {
             $0.inFlightLimit = 2...2
         } script: { script in
             for key in ["a", "b", "c"] { script.acquire(key, wait: .seconds(5), attempts: 1) }
-            script.advance(by: .milliseconds(100))
+            script.advance(by: .milliseconds(600))
             #expect(script.takeAnswers().count == 2)
             script.serve(0)
             #expect(script.hasKey(0, "c"))
@@ -198,10 +197,10 @@ struct LoadTests {
     func size() {
         var inFlightLimit = InFlightLimit(2...100)
         for delay: Int64 in [60, 61, 69, 69] {
-            inFlightLimit.recordAnswer(after: .milliseconds(delay), timeout: .milliseconds(100))
+            inFlightLimit.recordAnswer(after: .milliseconds(delay))
         }
         #expect(inFlightLimit.size == 6)
-        inFlightLimit.recordAnswer(after: .milliseconds(70), timeout: .milliseconds(100))
+        inFlightLimit.recordAnswer(after: .milliseconds(70))
         #expect(inFlightLimit.size == 6)
         inFlightLimit.recordStall()
         #expect(inFlightLimit.size == 3)
@@ -213,7 +212,7 @@ struct LoadTests {
     func oneStall() {
         play(nodes: 1) { script in
             var inFlightLimit = InFlightLimit(2...16)
-            for _ in 0..<14 { inFlightLimit.recordAnswer(after: .zero, timeout: .seconds(1)) }
+            for _ in 0..<14 { inFlightLimit.recordAnswer(after: .zero) }
             var session = NodeSession(inFlightLimit: inFlightLimit)
             let connection = ConnectionID(number: 1)
             _ = session.dialer.beginDial(connection, timeout: .seconds(1), at: script.context)
@@ -506,5 +505,14 @@ struct LoadTests {
                 #expect(overloads(script) == round)
             }
         }
+    }
+}
+
+extension InFlightLimit {
+    /// Takes an answer while the whole limit is in use. The node timeout is 100 ms.
+    fileprivate mutating func recordAnswer(after delay: Nanoseconds) {
+        let start = Instant(nanoseconds: 0)
+        recordAnswer(
+            sentAt: start, inFlight: size, at: Context(now: start + delay, policy: Policy(Parameters(nodes: 1))))
     }
 }

@@ -583,7 +583,9 @@ struct StalledNodeTests {
             script.advance(by: .milliseconds(100))
             script.reply(0, .refused())
             script.reply(0, .refused())
-            script.serve(0)
+            script.run(for: Parameters(nodes: 1).silenceTimeout)
+            script.acquire("third")
+            script.run()
             let kinds = script.reports.compactMap { report in
                 switch report {
                 case .stalled: "stalled"
@@ -608,12 +610,12 @@ struct StalledNodeTests {
         }
     }
 
-    @Test("A stalled connection is replaced as soon as a new one answers")
+    @Test("A connection that is silent for a second is replaced if a new one answers")
     func replaced() {
         play(nodes: 1, { $0.reconnectWait = .seconds(1) }) { script in
             script.advance(by: .seconds(60))
             let lock = script.acquire()
-            script.advance(by: .milliseconds(110))
+            script.advance(by: .milliseconds(1_010))
             script.answerConfirmation(0)
             #expect(!script.isUp(0))
             script.run(for: .milliseconds(500))
@@ -626,12 +628,12 @@ struct StalledNodeTests {
         play(nodes: 1) { script in
             script.advance(by: .seconds(60))
             script.acquire()
-            script.advance(by: .milliseconds(110))
+            script.advance(by: .milliseconds(1_010))
             script.answerConfirmation(0)
             script.advance(by: .milliseconds(100))
             script.connected(0)
-            script.advance(by: .milliseconds(700))
-            script.answerConfirmation(0)
+            script.advance(by: .milliseconds(1_500))
+            #expect(!script.isConfirming(0))
             #expect(script.isUp(0))
         }
     }
@@ -641,7 +643,7 @@ struct StalledNodeTests {
         play(nodes: 1) { script in
             script.advance(by: .seconds(60))
             for name in ["first", "second"] { script.acquire(name) }
-            script.advance(by: .milliseconds(110))
+            script.advance(by: .milliseconds(1_010))
             for _ in 1...answers { script.reply(0, .granted) }
             script.answerConfirmation(0)
             #expect(script.isUp(0))
@@ -653,7 +655,7 @@ struct StalledNodeTests {
         play(nodes: 1) { script in
             script.advance(by: .seconds(60))
             script.acquire()
-            script.advance(by: .milliseconds(100))
+            script.advance(by: .milliseconds(1_000))
             script.refuseConfirmation(0)
             script.advance(by: .milliseconds(499))
             #expect(script.isUp(0) && !script.isConfirming(0))
@@ -761,7 +763,7 @@ struct OwedReleaseTests {
         play(nodes: 1) { script in
             let lock = script.hold()
             script.release(lock)
-            script.advance(by: .milliseconds(100))
+            script.advance(by: .milliseconds(600))
             #expect(script.takeAnswers() == [.released(lock)])
             script.disconnect(0)
             script.advance(by: .milliseconds(10))
@@ -881,14 +883,14 @@ struct UnknownScriptTests {
         }
     }
 
-    @Test("The command with the source has its own node timeout")
+    @Test("The command with the source is awaited until the patience ends")
     func secondTimeout() {
         play(nodes: 1) { script in
             let lock = script.hold()
             script.release(lock)
             script.advance(by: .milliseconds(90))
             script.reply(0, unknown)
-            script.advance(by: .milliseconds(99))
+            script.advance(by: .milliseconds(509))
             #expect(script.takeAnswers() == [])
             script.advance(by: .milliseconds(1))
             #expect(script.takeAnswers() == [.released(lock)])
@@ -900,7 +902,7 @@ struct UnknownScriptTests {
         play(nodes: 1) { script in
             let lock = script.hold()
             script.release(lock)
-            script.advance(by: .milliseconds(150))
+            script.advance(by: .milliseconds(650))
             #expect(script.takeAnswers() == [.released(lock)])
             script.reply(0, unknown)
             #expect(script.unanswered(0).map(\.scriptMode) == [.source])

@@ -103,8 +103,8 @@ struct InterruptionTests {
     func slowServer() {
         play { script in
             let lock = script.acquire()
-            for _ in 1...14 {
-                script.advance(by: .milliseconds(550))
+            for _ in 1...4 {
+                script.advance(by: .milliseconds(3_050))
                 if script.isConfirming(0) { script.answerConfirmation(0) }
                 for command in script.unanswered(0) { script.reply(0, script.execute(command, on: 0)) }
             }

@@ -29,7 +29,8 @@ enum CLI {
 
     private static func testOptions(of subcommand: String) -> [String] {
         switch subcommand {
-        case "run", "acquire", "extend", "release": ["--quarantine", "off", "--node-timeout", "10s"]
+        case "run", "acquire", "extend", "release":
+            ["--quarantine", "off", "--node-timeout", "10s", "--connect-timeout", "40s"]
         case "doctor": ["--quarantine", "off", "--node-timeout", "1m", "--timeout", "30s"]
         case "status", "list", "break": ["--timeout", "30s"]
         default: []

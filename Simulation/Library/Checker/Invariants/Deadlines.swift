@@ -26,10 +26,12 @@ struct Deadlines: Monitor {
         }
     }
 
-    /// The wait of a request stands still for one reconnect and one quarantine.
+    /// The wait of a request stands still for one stall or reconnect and one quarantine.
     private func longestInterruption(in run: RunState) -> Int64 {
-        run.options.longestDial
-            + (run.anyFault.last >= 0 || !run.clockRatesAgree ? run.options.longestQuarantine : 0)
+        let options = run.options
+        let isDisturbed = run.anyFault.last >= 0 || !run.clockRatesAgree
+        return options.longestDial
+            + (isDisturbed ? options.patience + max(options.longestQuarantine, options.patience) : 0)
     }
 
     private func checkRefusal(to caller: ObservedCaller, in run: RunState, findings: inout Findings) {

@@ -2,9 +2,12 @@ import RedlockCore
 
 /// A holder stops once it can know that no quorum has its key: when nodes have said so, or a second after their clocks were set forward.
 ///
-/// A node counts only if the holder, the node and their link were healthy meanwhile. A quarantined node does not count,
+/// A node counts only if the holder, the node and their link were healthy meanwhile. A slight fault of the link only gives the
+/// holder more time to notice a large step. A quarantined node does not count,
 /// because the holder may reclaim the key there.
 struct LossNotice: Monitor {
+    private static let timeForSlightFaults = 2 * Format.second
+
     let readsTraffic = true
     private var checks = EventQueue()
     /// For each open lease, when nodes answered that they lack its key.
@@ -18,6 +21,7 @@ struct LossNotice: Monitor {
         case .after(.nodeClock(_, _, let step)) where step > 0:
             for lease in run.leases.open {
                 checks.add(.check, subject: lease.id, at: run.now + clockBound(run.options))
+                checks.add(.check, subject: lease.id, at: run.now + clockBound(run.options) + Self.timeForSlightFaults)
             }
         case .after(.executed(let command)) where command.ttl != nil && command.attempt >= 0:
             guard let id = run[attempt: command.attempt].lease else { return }
@@ -49,9 +53,14 @@ struct LossNotice: Monitor {
         let link = run[client: lease.client, node: node]
         guard !run.hasKey(of: lease.attempt, on: node, at: run.now), link.unanswered == 0
         else { return false }
-        func isHealthy(since time: Int64) -> Bool {
-            link.readyAt <= time && link.quarantinedUntil < run.clients[lease.client].time(at: time)
-                && run.isQuiet(lease.client, node: node, since: time)
+        func isHealthy(since time: Int64, despiteSlightFaults: Bool = false) -> Bool {
+            guard link.readyAt <= time, link.quarantinedUntil < run.clients[lease.client].time(at: time) else {
+                return false
+            }
+            guard despiteSlightFaults else { return run.isQuiet(lease.client, node: node, since: time) }
+            return run.faults.allSatisfy {
+                $0.isSlight || !$0.affects(lease.client, on: node, during: time + 1...run.now)
+            }
         }
         if let answeredAt = reportedMissing[lease.id]?[node], isHealthy(since: answeredAt) { return true }
         // A step that undoes another may fall between two readings.
@@ -60,7 +69,11 @@ struct LossNotice: Monitor {
             return false
         }
         let since = run.now - clockBound(run.options)
-        return run.promises[lease.attempt, on: node].loss == nil && run.nodes[node].beganAt <= lease.start
-            && step.at <= since && isHealthy(since: since)
+        guard run.promises[lease.attempt, on: node].loss == nil, run.nodes[node].beganAt <= lease.start else {
+            return false
+        }
+        if step.at <= since, isHealthy(since: since) { return true }
+        let earlier = since - Self.timeForSlightFaults
+        return step.amount > Format.second && step.at <= earlier && isHealthy(since: earlier, despiteSlightFaults: true)
     }
 }

@@ -1,21 +1,20 @@
 import RedlockCore
 
-/// An attempt that is over leaves no key on a node that its client can reach.
+/// An attempt that is over leaves no key on a node that its client can reach. If the release has failed, or came before a late SET, the
+/// client has until its next repeat of the release.
 ///
 /// Only plain locks are checked. A process has one attempt at a time for such a lock, so the history shows when each one ends.
 struct NoOrphans: Monitor {
     private struct Attempt {
         var endedAt: Int64?
-        /// The nodes that set its key over a connection which the client had closed, so that no release could follow.
-        var setLateOn = NodeSet()
+        /// By node, when it last refused a command of the attempt, or set its key over a connection which the client had closed.
+        var setbackAt: [Int: Int64] = [:]
     }
 
     let readsTraffic = true
     private var attempts: [Attempt] = []
     /// The latest attempt, by client and resource.
     private var latest: [SIMD2<Int>: Int32] = [:]
-    /// When each node last answered with an error.
-    private var erredAt: [Int: Int64] = [:]
     private var checks = EventQueue()
 
     var deadline: Int64 { checks.nextTime }
@@ -38,11 +37,12 @@ struct NoOrphans: Monitor {
         case .after(.releasing(let caller)), .after(.released(let caller)):
             if let lease = run.lease(of: caller) { end(lease.attempt, in: run) }
         case .after(.executed(let command)):
-            if command.effect == .errorReply { erredAt[command.node] = run.now }
-            guard case .set = command.effect, case let index = Int(command.attempt), index >= 0 else { return }
+            guard case let index = Int(command.attempt), index >= 0 else { return }
+            if command.effect == .errorReply { attempts[index].setbackAt[command.node] = run.now }
+            guard case .set = command.effect else { return }
             if attempts[index].endedAt != nil { findings.marks.insert(.lateSetAfterRelease) }
             if command.connection != run[client: command.client, node: command.node].connection {
-                attempts[index].setLateOn.insert(command.node)
+                attempts[index].setbackAt[command.node] = run.now
             }
         case .deadline: if let item = checks.popFirst() { check(item.subject, in: run, findings: &findings) }
         default: break
@@ -60,6 +60,16 @@ struct NoOrphans: Monitor {
         checks.add(.check, subject: Int(attempt), at: run.now + run.options.releaseGrace)
     }
 
+    /// The pauses between repeats double from 1 s, so the next pause is at most a second longer than all earlier ones together.
+    private func mayAwaitRepeat(_ setbackAt: Int64?, endedAt: Int64, in run: RunState) -> Bool {
+        guard let setbackAt else { return false }
+        // The pause begins when the answer arrives, and runs on the client's clock. Faults can delay both.
+        let start = max(setbackAt, endedAt, run.anyFault.last)
+        let pause = start - endedAt + Format.second
+        let isDisturbed = run.anyFault.active > 0 || !run.clockRatesAgree
+        return isDisturbed || run.now < start + pause * 3 / 2 + 2 * run.options.releaseGrace
+    }
+
     private mutating func check(_ number: Int32, in run: RunState, findings: inout Findings) {
         let attempt = run[attempt: number]
         let client = run.clients[attempt.client]
@@ -68,14 +78,15 @@ struct NoOrphans: Monitor {
             client.beganAt <= attempt.start
         else { return }
         let settled = client.nodes.filter {
+            guard !mayAwaitRepeat(attempts[Int(number)].setbackAt[$0], endedAt: endedAt, in: run) else { return false }
             let link = run[client: attempt.client, node: $0]
             return client.isRunning && run.nodes[$0].isRunning && link.unanswered == 0
                 && link.readyAt < run.now - run.options.releaseGrace
         }
-        let orphans = settled.subtracting(attempts[Int(number)].setLateOn).filter {
-            // The release may have failed, been undone by a restart, or gone to a deposed primary.
+        let orphans = settled.filter {
+            // The release may have been undone by a restart, or gone to a deposed primary.
             run.hasKey(of: number, on: $0, at: run.now)
-                && max(erredAt[$0, default: -1], run.nodes[$0].staleKeyAt) < attempt.start
+                && run.nodes[$0].staleKeyAt < attempt.start
                 && run.lastFault([.nodeDeposed], on: $0, during: attempt.start...run.now) == nil
         }
         findings.expect(

@@ -1,7 +1,8 @@
 import RedlockCore
 
 /// A node that may have lost locks grants nothing for the quarantine. During its recovery, its grant counts only if no node has
-/// a ``Veto``, and for a job only if all nodes grant. No attempt outlasts the quarantine.
+/// a ``Veto``, and for a job only if all nodes grant. No attempt outlasts the quarantine, or counts a primary that was deposed a whole
+/// quarantine ago.
 ///
 /// Every grant is checked, whether or not another client holds the lock, and no fault can excuse a violation.
 struct QuarantineRule: Monitor {
@@ -16,6 +17,19 @@ struct QuarantineRule: Monitor {
                 .quarantine,
                 message:
                     "\(lease.holder) was granted after \(Format.length(length.count)), which outlasts the quarantine")
+        }
+
+        let replaced = client.nodes.filter { node in
+            run.promises[attempt, on: node].isByDeposed
+                && run.visibleDeposal(of: node, for: lease.client).map {
+                    $0 + client.quarantineTimes.shortest <= lease.grantedOnClock
+                } == true
+        }
+        let granting = client.nodes.filter { run.promises[attempt, on: $0].standing != nil }
+        if !replaced.isEmpty, !client.isQuorum(granting.subtracting(replaced)) {
+            findings.violate(
+                .quarantine,
+                message: "\(lease.holder) counted the grant of an old primary after the quarantine of its successor")
         }
 
         func voters(_ standing: Standing) -> NodeSet {

@@ -1,14 +1,16 @@
 /// Checks that the server at the other end of the open connection is still the node's primary.
 ///
 /// After a failover, the old primary may go on answering its old connections, while new clients lock on the new primary. The rule:
-/// *a vote counts only if the server was confirmed a short time before its round began.*
+/// *a vote counts only if the server was confirmed a short time before its round began. An attempt is won only with servers that were
+/// confirmed less than one quarantine before the decision.*
 ///
 /// A new connection that reaches the same server confirms it. So does *evidence* on the open connection: a probe which shows that all
 /// replicas still follow the server, or that it has none, so that none can have been promoted. With evidence, the client dials only
 /// rarely, to find an address that was moved to an unrelated server, and a dial that fails costs nothing.
 ///
 /// For example, the server is last confirmed at 0 s, and its replica is promoted at 0.1 s. Rounds that begin after 2.5 s no longer count
-/// the old primary's votes, and the new primary is quarantined until 3.1 s at least.
+/// the old primary's votes, and the new primary is quarantined until 3.1 s at least. An attempt that begins at 2 s and waits for a slow answer
+/// cannot count the old primary after 3 s.
 struct Confirmation: Sendable {
     /// The dial that is under way.
     private(set) var dial: (connection: ConnectionID, since: Instant, deadline: Instant)?
@@ -17,6 +19,10 @@ struct Confirmation: Sendable {
     private var triedAt = Instant.distantPast
     /// When the last probe was sent; nil if it brought no evidence.
     private var evidenceAt: Instant?
+    /// The latest instant at which the server is known to have been the primary, by a dial or by evidence.
+    private(set) var confirmedAt = Instant.distantPast
+    /// Whether the node was ever seen with ``NodeFacts/hasOpaqueReplicas``.
+    private var hasHadOpaqueReplicas = false
     /// How many replicas must follow, and when that many last did. It outlives a restart, during which one may have been promoted.
     private(set) var replicas = (count: 0, seenAt: Instant.distantPast)
 
@@ -32,13 +38,18 @@ struct Confirmation: Sendable {
 
     /// When to dial. Without evidence, half of the holder's time to react is left for reconnecting and reclaiming.
     ///
-    /// - Parameter isStalled: Whether the open connection may be dead, as after a NAT has dropped it. A new one that answers shows that.
-    func due(isStalled: Bool, policy: Policy) -> Instant {
+    /// - Parameter waitingSince: When the oldest unanswered command was sent. A server that hangs brings no new evidence, and may be
+    ///   replaced without a reset. The node timeout has no part in this, so that no setting delays a holder.
+    func due(waitingSince: Instant, policy: Policy) -> Instant {
         guard dial == nil else { return .distantFuture }
-        let earliest = triedAt + policy.times.reaction / 6
-        guard !isStalled else { return earliest }
-        guard !hasEvidence else { return triedAt + Limits.dialIntervalWithEvidence }
-        return max(reachedAt + policy.times.reaction / 2, earliest)
+        let withoutEvidence = max(reachedAt + policy.times.reaction / 2, triedAt + policy.dialPause)
+        guard hasEvidence else { return withoutEvidence }
+        return min(triedAt + Limits.dialIntervalWithEvidence, max(waitingSince + policy.dialPause, withoutEvidence))
+    }
+
+    /// When to dial, so that one dial that begins at this instant or later reaches the server.
+    func due(from instant: Instant, policy: Policy) -> Instant {
+        dial == nil && reachedAt < instant ? max(instant, triedAt + policy.dialPause) : .distantFuture
     }
 
     var timeout: Instant { dial?.deadline ?? .distantFuture }
@@ -58,15 +69,20 @@ struct Confirmation: Sendable {
     mutating func confirm(at instant: Instant) {
         reachedAt = instant
         triedAt = instant
+        confirmedAt = max(confirmedAt, instant)
     }
 
     /// Takes ``NodeFacts/followingReplicas`` from a handshake or a probe.
     mutating func observe(followingReplicas count: Int?, askedAt: Instant) {
         let expected = askedAt < replicas.seenAt + Limits.missingReplicaMemory ? replicas.count : 0
-        guard let count, count >= expected else { return dropEvidence() }
+        guard let count, count >= expected, !hasHadOpaqueReplicas else { return dropEvidence() }
         replicas = (count, askedAt)
         evidenceAt = askedAt
+        confirmedAt = max(confirmedAt, askedAt)
     }
+
+    /// From now on, only dials confirm the node: a replica that is gone may have been promoted.
+    mutating func recordOpaqueReplicas() { hasHadOpaqueReplicas = true }
 
     mutating func dropEvidence() { evidenceAt = nil }
 }

@@ -106,6 +106,7 @@ struct NodeTrust: Sendable {
         let record = memory.observe(
             facts, isHandshake: isHandshake, askedAt: askedAt, lastContact: confirmation.reachedAt, at: batch.context)
         if memory.loss != before.loss { beginQuarantine(after: before, into: &batch) }
+        if facts.hasOpaqueReplicas { confirmation.recordOpaqueReplicas() }
         confirmation.observe(followingReplicas: facts.followingReplicas, askedAt: askedAt)
         if let policy = facts.evictionPolicy {
             warn(.eviction, report: .evicts(node: node, policy: policy), into: &batch)

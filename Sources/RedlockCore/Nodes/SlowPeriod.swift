@@ -1,0 +1,18 @@
+/// What observers have been told about a slow node. No decision depends on it.
+///
+/// A slow node stalls and answers many times a minute. The rule: *report its first late command, and report the end when it answers
+/// after a whole silence timeout without a late answer.*
+struct SlowPeriod: Sendable {
+    private var lastLateAt: Instant?
+
+    /// Returns whether the period begins.
+    mutating func recordTimeout(at now: Instant) -> Bool { exchange(&lastLateAt, with: now) == nil }
+
+    /// Returns whether the period ends.
+    mutating func recordAnswer(isLate: Bool, at context: borrowing Context) -> Bool {
+        if isLate { lastLateAt = context.now }
+        guard let last = lastLateAt, last + context.parameters.silenceTimeout <= context.now else { return false }
+        lastLateAt = nil
+        return true
+    }
+}

@@ -1,0 +1,124 @@
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockCore
+
+/// The node timeout is 100 ms here, so the patience is 600 ms.
+@Suite("Waiting for late nodes", .throttled(.computation))
+struct PatienceTests {
+    private let patience = Nanoseconds.milliseconds(600)
+
+    @Test("The patience is six node timeouts, up to 3 s, and never less than one")
+    func length() {
+        let lengths = [100, 500, 1_500, 10_000].map { Rules.patience(nodeTimeout: .milliseconds($0)) }
+        #expect(lengths == [600, 3_000, 3_000, 10_000].map { .milliseconds($0) })
+    }
+
+    @Test("Late grants win an attempt until the patience ends", arguments: [false, true])
+    func lateGrants(areInTime: Bool) {
+        play { script in
+            script.acquire()
+            script.advance(by: patience - Nanoseconds(areInTime ? 1 : 0))
+            script.run()
+            #expect(script.hasKey(0) == areInTime)
+        }
+    }
+
+    @Test("Split votes do not wait for a late minority")
+    func splitVotes() {
+        play { script in
+            let lock = script.acquire(wait: .seconds(5))
+            script.reply(0, .granted)
+            script.refuse(1)
+            script.advance(by: .milliseconds(100))
+            #expect(script.machine(of: lock).attempt.number == 2)
+        }
+    }
+
+    @Test("A slow node gets a renewal once, and its late answer extends the lease from the start, without a warning")
+    func lateRenewal() {
+        play(nodes: 1) { script in
+            let lock = script.hold(ttl: .seconds(30), autoRenew: true)
+            let validUntil = script.machine(of: lock).lease.validUntil
+            script.advance(by: .milliseconds(6_900))
+            #expect(script.unanswered(0).count == 1)
+            script.reply(0, .granted)
+            #expect(script.machine(of: lock).lease.validUntil == validUntil + .seconds(5))
+            #expect(script.risks.isEmpty)
+        }
+    }
+
+    @Test("A renewal that waits for a late node asks a failed node again")
+    func retryBesideLateNode() {
+        play { script in
+            let lock = script.hold(ttl: .seconds(30), autoRenew: true)
+            let validUntil = script.machine(of: lock).lease.validUntil
+            script.advance(by: .seconds(5))
+            script.reply(0, .granted)
+            script.reply(1, .failed(.other, "BUSY"))
+            script.advance(by: .milliseconds(750))
+            script.reply(1, .granted)
+            #expect(script.machine(of: lock).lease.validUntil == validUntil + .seconds(5))
+        }
+    }
+
+    @Test("An extension and an admin request wait until a stalled node has caught up")
+    func queuedBehindStall() {
+        play(nodes: 1) { script in
+            let lock = script.acquire()
+            script.run()
+            _ = script.adminRequest(.trialWrite)
+            script.advance(by: .milliseconds(200))
+            let caller = script.extend(lock)
+            let request = script.adminRequest(.trialWrite)
+            #expect(script.unanswered(0).count == 1)
+            script.run()
+            #expect(script.told.last == .extended(lock, until: script.machine(of: lock).lease.validUntil, [caller]))
+            #expect(script.answers(request)?[0].isSuccess == true)
+        }
+    }
+
+    @Test("A slow node is reported once, and is healthy until it has been silent for the patience")
+    func health() {
+        play(nodes: 1) { script in
+            for _ in 0..<5 {
+                _ = script.adminRequest(.trialWrite)
+                script.advance(by: .milliseconds(150))
+                #expect(script.engine.health(at: script.now).hasQuorum)
+                script.run()
+            }
+            #expect(script.reports.count { if case .stalled = $0 { true } else { false } } == 1)
+            _ = script.adminRequest(.trialWrite)
+            script.advance(by: patience)
+            #expect(!script.engine.health(at: script.now).hasQuorum)
+        }
+    }
+
+    @Test("Slow answers halve the in-flight limit once per round trip, down to 4, and prompt answers raise it")
+    func inFlightLimit() {
+        let policy = Policy(Parameters(nodes: 1))
+        var limit = InFlightLimit()
+        func size(sentAt: Int64, answeredAt: Int64, inFlight: Int) -> Int {
+            let origin = Instant(nanoseconds: 0)
+            let context = Context(now: origin + .milliseconds(answeredAt), policy: policy)
+            limit.recordAnswer(sentAt: origin + .milliseconds(sentAt), inFlight: inFlight, at: context)
+            return limit.size
+        }
+        #expect(size(sentAt: 0, answeredAt: 400, inFlight: 21) == 64)
+        #expect(size(sentAt: 0, answeredAt: 401, inFlight: 20) == 10)
+        #expect(size(sentAt: 0, answeredAt: 500, inFlight: 10) == 10)
+        #expect(size(sentAt: 500, answeredAt: 1_000, inFlight: 2) == 4)
+        #expect(size(sentAt: 1_000, answeredAt: 1_200, inFlight: 2) == 4)
+        #expect(size(sentAt: 1_100, answeredAt: 1_200, inFlight: 1) == 5)
+    }
+
+    @Test("An attempt that never left the client is not released on the node")
+    func unsentAttempt() {
+        QuarantineTests.play({ $0.confirmed = NodeSet(0) }) { script in
+            script.run(for: .seconds(10))
+            script.cancel(script.acquire())
+            script.run()
+            #expect(!script.sent(0).contains { $0.isAcquire || $0.isRelease })
+        }
+    }
+}

@@ -1,0 +1,64 @@
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockCore
+
+@Suite("Releases that are repeated", .throttled(.computation))
+struct ReleaseRetryTests {
+    private let error = Answer.failed(.other, "NOREPLICAS")
+
+    @Test("A refused release is reported as failed, and repeated after 1, 2, 4, 8 and 16 s")
+    func refused() {
+        play(nodes: 1) { script in
+            script.release(script.hold())
+            script.reply(0, error)
+            #expect(script.reports.contains { if case .releaseFailed = $0 { true } else { false } })
+            #expect(!script.reports.contains { if case .released = $0 { true } else { false } })
+            for seconds in [1, 2, 4, 8, 16] as [Int64] {
+                script.advance(by: .seconds(seconds) - Nanoseconds(1))
+                #expect(script.unanswered(0).isEmpty)
+                script.advance(by: Nanoseconds(1))
+                script.reply(0, error)
+            }
+            #expect(script.nextDeadline == .distantFuture)
+        }
+    }
+
+    @Test("A key is released although an old connection sets it after the first release")
+    func lateSet() throws {
+        try play(nodes: 1) { script in
+            script.acquire()
+            let acquire = try #require(script.unanswered(0).first)
+            script.disconnect(0)
+            script.run(for: .seconds(2))
+            #expect(script.execute(acquire, on: 0) == .granted)
+            script.run(for: .seconds(2))
+            #expect(!script.hasKey(0))
+            #expect(script.nextDeadline == .distantFuture)
+        }
+    }
+
+    @Test("A shutdown waits for two repeats, unless the other nodes are a quorum", arguments: [1, 3])
+    func shutdown(nodes: Int) {
+        play(nodes: nodes) { script in
+            script.release(script.hold())
+            script.reply(0, error)
+            script.reply(1..<nodes, .released)
+            script.shutdown()
+            for seconds in [1, 2] as [Int64] where nodes == 1 {
+                #expect(!script.isClosed)
+                script.advance(by: .seconds(seconds))
+                script.reply(0, error)
+            }
+            #expect(script.isClosed)
+        }
+    }
+
+    @Test("Releases beyond the limit are not repeated")
+    func limit() {
+        var retries = ReleaseRetries()
+        let release = PendingCommand.Content(Command(.verb(.release()), key: [1], ownerID: OwnerID(number: 1)))
+        for _ in 0...Limits.releaseRetries { retries.record(error, to: release, at: Instant(nanoseconds: 0)) }
+        #expect(retries.count == Limits.releaseRetries)
+    }
+}
