@@ -12,9 +12,10 @@ extension Handshake {
     /// 6. whether every commit is on the disk before it is answered;
     /// 7. the name of the server and its table. A restart keeps it. A replica has another one, also after its promotion;
     /// 8. the name of this process of the server;
-    /// 9. the name of its Galera cluster; null for a standalone server.
+    /// 9. the name of its Galera cluster; null for a standalone server;
+    /// 10. whether it has replicas, or may have some that this user cannot see.
     init(facts row: [String?], lookupTime: Nanoseconds = .zero) {
-        guard row.count == 9, let server = row[6], let process = row[7] else {
+        guard row.count == 10, let server = row[6], let process = row[7] else {
             self = .unfit("the server did not identify itself")
             return
         }
@@ -31,6 +32,8 @@ extension Handshake {
             record: row[3] == "" ? nil : row[3])
         facts.lookupTime = lookupTime
         facts.isReplica = row[1] == "1"
+        facts.hasOpaqueReplicas = row[9] != "0" || cluster != nil
+        facts.followingReplicas = facts.hasOpaqueReplicas ? nil : 0
         if !isDurable { facts.remarks = [Self.notDurable] }
         self = .server(facts)
     }

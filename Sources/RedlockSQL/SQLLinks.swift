@@ -22,10 +22,15 @@ package final class SQLLinks: NodeLinks {
 
     private let loop: EventLoop
     private let label: String
+    private let areForConfirmation: Bool
     private var nodes: [Node]
 
     /// - Parameter addresses: Those of other stores are never used.
-    package init(to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous) {
+    package init(
+        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,
+        areForConfirmation: Bool = false
+    ) {
+        self.areForConfirmation = areForConfirmation
         self.loop = loop
         label = identity.label
         nodes = addresses.map {
@@ -49,7 +54,8 @@ package final class SQLLinks: NodeLinks {
     // MARK: Opening and closing
 
     private func link(to server: SQLServer, _ handler: @escaping (LinkEvent) -> Void) -> SQLLink {
-        SQLLink(loop: loop, by: { server.connection(loop, $0) }, handler: handler)
+        SQLLink(
+            loop: loop, by: { server.connection(loop, isForConfirmation: areForConfirmation, $0) }, handler: handler)
     }
 
     package func use(_ credentials: Secret, at node: Int) {

@@ -35,10 +35,13 @@ struct SQLServer {
 
     var store: Store { address.store }
 
-    func connection(_ loop: EventLoop, _ handler: @escaping (SQLEvent) -> Void) -> any SQLConnection {
+    func connection(_ loop: EventLoop, isForConfirmation: Bool, _ handler: @escaping (SQLEvent) -> Void)
+        -> any SQLConnection
+    {
         #if PostgreSQL
         if store == .postgreSQL {
-            return PostgreSQLConnection(to: address, by: postgreSQL, loop: loop, handler: handler)
+            return PostgreSQLConnection(
+                to: address, by: postgreSQL, loop: loop, isForConfirmation: isForConfirmation, handler: handler)
         }
         #endif
         #if MySQL

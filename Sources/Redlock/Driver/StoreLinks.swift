@@ -59,7 +59,8 @@ package enum StoreLinks {
             switch store {
             #if PostgreSQL || MySQL
             case .postgreSQL, .mariaDB:
-                return SQLLinks(to: addresses, loop: loop, identity: identity)
+                return SQLLinks(
+                    to: addresses, loop: loop, identity: identity, areForConfirmation: purpose == .confirmations)
             #endif
             #if Etcd
             case .etcd:

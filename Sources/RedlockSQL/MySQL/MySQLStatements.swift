@@ -205,6 +205,7 @@ enum MySQLStatements {
     ///
     /// The server counts its uptime in whole seconds, from a second that it keeps. A replica cannot have the `server_id` of its
     /// primary. It is known by `read_only` alone, because a server that replicates other databases is a valid node.
+    /// MySQL shows its replicas only to privileged users, so any server with a binary log may have some.
     private static func facts(_ dialect: Dialect) -> [String] {
         let isMariaDB = dialect.isMariaDB
         let schema = isMariaDB ? "information_schema" : "performance_schema"
@@ -221,12 +222,12 @@ enum MySQLStatements {
             @@innodb_flush_log_at_trx_commit IN (1, 3) AND CONCAT(@@innodb_doublewrite) NOT IN ('0', 'OFF', 'DETECT_ONLY')
             AND (NOT @@log_bin OR @@sync_binlog = 1),
             CONCAT_WS(':', @@server_id, \(isMariaDB ? "" : "@@server_uuid, ")DATABASE()), CONCAT_WS(':', @@hostname, @@port, UNIX_TIMESTAMP() - uptime),
-            NULLIF(galera, '')
+            NULLIF(galera, ''), \(isMariaDB ? "replicas > 0" : "@@log_bin")
             FROM (SELECT CAST(SUM(IF(VARIABLE_NAME = 'UPTIME', VARIABLE_VALUE, 0)) AS SIGNED) AS uptime,
-            SUM(VARIABLE_VALUE = 'Primary') AS quorate,
+            SUM(VARIABLE_VALUE = 'Primary') AS quorate, SUM(VARIABLE_NAME LIKE 'SLAVE%' AND VARIABLE_VALUE <> '0') AS replicas,
             MAX(IF(VARIABLE_NAME LIKE 'WSREP%UUID', LEFT(VARIABLE_VALUE, 64), '')) AS galera
             FROM \(schema).global_status WHERE VARIABLE_NAME IN
-            ('UPTIME', 'WSREP_CLUSTER_STATE_UUID', 'WSREP_CLUSTER_STATUS')) AS status
+            ('UPTIME', 'WSREP_CLUSTER_STATE_UUID', 'WSREP_CLUSTER_STATUS', 'SLAVES_CONNECTED', 'SLAVE_CONNECTIONS')) AS status
             LEFT JOIN redlock ON resource = ''
             """
         return [text]

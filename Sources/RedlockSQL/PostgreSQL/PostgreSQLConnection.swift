@@ -20,6 +20,8 @@ internal import RedlockIO
     private let loop: EventLoop
     private let connector: SQLConnector<PostgreSQLHandle>
     private let handler: (SQLEvent) -> Void
+    /// Whether it only confirms the server. It then prepares nothing, and its only transaction reads the identity.
+    private let isForConfirmation: Bool
     private var phase = Phase.dialling
     private var handle: PostgreSQLHandle?
     private var socket: ForeignSocket?
@@ -52,10 +54,12 @@ internal import RedlockIO
 
     init(
         to address: NodeAddress, by connector: SQLConnector<PostgreSQLHandle>, loop: EventLoop,
+        isForConfirmation: Bool = false,
         handler: @escaping (SQLEvent) -> Void
     ) {
         statements = PostgreSQLStatements(schema: address.schema)
         self.loop = loop
+        self.isForConfirmation = isForConfirmation
         self.address = address
         self.connector = connector
         self.handler = handler
@@ -108,17 +112,20 @@ extension PostgreSQLConnection {
         else {
             return endWithLastError()
         }
+        guard !isForConfirmation else { return becomeOpen() }
         send(.text(PostgreSQLStatements.process))
         sync(expecting: [true])
+    }
+
+    private func becomeOpen() {
+        phase = .open
+        handler(.opened)
     }
 
     private func prepare(_ process: SQLResult) {
         // A pooler makes up the process ID that it gives its clients.
         isPooled = process[0] != Int64(unsafe libpq.PQbackendPID(connection))
-        guard !isPooled else {
-            phase = .open
-            return handler(.opened)
-        }
+        guard !isPooled else { return becomeOpen() }
         phase = .preparing
         let calls = settings + [.text(statements.text(.checkOwner)), .text(PostgreSQLStatements.keepAlive)]
         let names = PostgreSQLStatements.Name.allCases
@@ -133,6 +140,12 @@ extension PostgreSQLConnection {
 extension PostgreSQLConnection {
     func run(_ statements: [SQLStatement]) {
         guard unsafe connection != nil else { return }
+        guard !isForConfirmation else {
+            precondition(statements == [.facts], "a confirmation ends with its handshake")
+            send(.text(PostgreSQLStatements.searchPath, [.text("true")]))
+            send(.text(self.statements.identity))
+            return sync(expecting: [false, true])
+        }
         let preamble = preamble
         for call in preamble { send(call) }
         preambleLeft = preamble.count
@@ -253,8 +266,7 @@ extension PostgreSQLConnection {
         if phase == .open { return handler(failure.map { .rolledBack($0) } ?? .committed(results, server: server)) }
         if let failure { return end(failure.reason, kind: failure.outage) }
         if phase == .discovering { return prepare(results[0]) }
-        phase = .open
-        handler(.opened)
+        becomeOpen()
     }
 
     private func endWithLastError() {

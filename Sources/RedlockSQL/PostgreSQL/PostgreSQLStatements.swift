@@ -218,7 +218,7 @@ struct PostgreSQLStatements {
         """
         SELECT CASE WHEN pg_is_in_recovery() THEN NULL
         WHEN current_setting('transaction_read_only')::bool
-        THEN 'default_transaction_read_only is on; set it to off for this user'
+        THEN '\(Self.readOnly)'
         WHEN NOT (has_table_privilege(own.oid, 'INSERT') AND has_table_privilege(own.oid, 'UPDATE')
         AND has_table_privilege(own.oid, 'DELETE')) THEN 'a permission is missing; \(Self.grant)'
         WHEN row_security_active(own.oid) THEN 'row security may hide locks; ALTER TABLE redlock DISABLE ROW LEVEL SECURITY'
@@ -231,12 +231,31 @@ struct PostgreSQLStatements {
         (pg_is_in_recovery() OR EXISTS (SELECT FROM pg_subscription_rel JOIN pg_subscription feed
         ON feed.oid = srsubid WHERE srrelid = own.oid AND feed.subenabled))::int,
         line.token, line.holder, \(microseconds("clock_timestamp()")),
-        (current_setting('fsync')::bool AND current_setting('full_page_writes')::bool)::int,
-        concat_ws('.', system_identifier, (SELECT oid FROM pg_database WHERE datname = current_database()), own.oid,
-        \(Self.timeline)),
-        concat_ws(':', system_identifier, current_setting('port'), \(microseconds("pg_postmaster_start_time()"))), NULL
+        \(identityColumns(table: "own.oid")),
+        (EXISTS (SELECT FROM pg_stat_replication) OR EXISTS (SELECT FROM pg_replication_slots))::int
         FROM pg_control_system(), pg_class own LEFT JOIN \(table) line ON line.\(isRecord)
         WHERE own.oid = '\(table)'::regclass
+        """
+    }
+
+    /// The facts that a confirmation needs, in the same columns. It does not read the table, so it needs no check of ``PostgreSQLTrust``.
+    var identity: String {
+        """
+        SELECT CASE WHEN NOT pg_is_in_recovery() AND current_setting('transaction_read_only')::bool THEN '\(Self.readOnly)' END,
+        pg_is_in_recovery()::int, '\(SQLServer.tableVersion)', NULL, NULL,
+        \(identityColumns(table: "to_regclass('\(table)')::oid")), NULL FROM pg_control_system()
+        """
+    }
+
+    private static let readOnly = "default_transaction_read_only is on; set it to off for this user"
+
+    /// Columns 6 to 9 of the facts.
+    private func identityColumns(table oid: String) -> String {
+        """
+        (current_setting('fsync')::bool AND current_setting('full_page_writes')::bool)::int,
+        concat_ws('.', system_identifier, (SELECT oid FROM pg_database WHERE datname = current_database()), \(oid),
+        \(Self.timeline)),
+        concat_ws(':', system_identifier, current_setting('port'), \(microseconds("pg_postmaster_start_time()"))), NULL
         """
     }
 

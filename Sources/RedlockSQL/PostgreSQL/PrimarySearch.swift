@@ -12,6 +12,8 @@ internal import RedlockPlatform
 enum PrimarySearch {
     /// How long the other hosts may take after the first writable one has answered. A dead standby adds this to each dial.
     private static let patience = Nanoseconds.milliseconds(500)
+    /// While one host hangs, the others are asked again after this time, because one of them may have been promoted.
+    private static let retryInterval = Nanoseconds.seconds(2)
     /// The highest timeline that this process has seen, for each node and cluster.
     private static let highestTimelines = Locked<[String: Int64]>([:])
 
@@ -23,6 +25,13 @@ enum PrimarySearch {
         let timeline: Int64
         /// Tells two servers from two names of one server.
         let startTime: Int64?
+    }
+
+    private struct Answers {
+        var candidates: [Candidate] = []
+        /// The last failure of each host that is no candidate, by its position in the URL.
+        var failures: [Int: DialFailure] = [:]
+        var isOver = false
     }
 
     /// Blocks until it has the primary, or all hosts have failed.
@@ -54,17 +63,12 @@ enum PrimarySearch {
     }
 
     private static func askAll(_ address: NodeAddress, name: String) -> ([Candidate], [DialFailure]) {
-        let answers = Monitor<(candidates: [Candidate], failures: [DialFailure])>(([], []))
-        for host in address.members {
+        let answers = Monitor(Answers())
+        // The thread of a silent host must not keep the other connections open.
+        defer { answers.update { $0 = Answers(isOver: true) } }
+        for index in address.members.indices {
             do {
-                try startThread {
-                    do throws(DialFailure) {
-                        let candidate = try ask(host, of: address, name: name)
-                        answers.update { $0.candidates.append(candidate) }
-                    } catch {
-                        answers.update { $0.failures.append(DialFailure("\(host): \(error.reason)", kind: error.kind)) }
-                    }
-                }
+                try startThread { keepAsking(host: index, of: address, name: name, into: answers) }
             } catch {
                 return ([], [DialFailure(error.description)])
             }
@@ -72,8 +76,25 @@ enum PrimarySearch {
         let hosts = address.members.count
         answers.wait { !$0.candidates.isEmpty || $0.failures.count == hosts ? () : nil }
         answers.wait(atMost: patience.count) { $0.candidates.count + $0.failures.count == hosts ? () : nil }
-        // The thread of a silent host must not keep the other connections open.
-        return answers.update { exchange(&$0, with: ([], [])) }
+        return answers.update { ($0.candidates, Array($0.failures.values)) }
+    }
+
+    /// Asks a host until it accepts writes, or the search is over.
+    private static func keepAsking(
+        host index: Int, of address: NodeAddress, name: String, into answers: Monitor<Answers>
+    ) {
+        let host = address.members[index]
+        repeat {
+            do throws(DialFailure) {
+                let candidate = try ask(host, of: address, name: name)
+                return answers.update {
+                    $0.failures[index] = nil
+                    if !$0.isOver { $0.candidates.append(candidate) }
+                }
+            } catch {
+                answers.update { $0.failures[index] = DialFailure("\(host): \(error.reason)", kind: error.kind) }
+            }
+        } while answers.wait(atMost: retryInterval.count, for: { $0.isOver ? true : nil }) == nil
     }
 
     /// Throws unless the host accepts writes.

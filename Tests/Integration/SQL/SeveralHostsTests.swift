@@ -54,5 +54,20 @@ struct SeveralHostsTests {
         await redlock.shutdown()
         silent.stop()
     }
+
+    @Test("while one host hangs, a standby is asked again, so the same dial finds it after its promotion")
+    func promotedBesideHungHost() async throws {
+        let primary = try await PostgreSQLServer.start()
+        let standby = try await primary.standby()
+        let silent = try await startCluster(nodes: 1)
+        silent.nodes[0].pause()
+        let url = standby.url.replacing("127.0.0.1", with: "127.0.0.1:\(silent.nodes[0].port),127.0.0.1")
+        let (redlock, events) = try Redlock.observed(Redlock.nodes(inList: url))
+        try standby.promote()
+        await events.wait(for: .nodeConnected)
+        #expect(!events.events.contains { $0.kind == .nodeDisconnected })
+        await redlock.shutdown()
+        silent.stop()
+    }
 }
 #endif

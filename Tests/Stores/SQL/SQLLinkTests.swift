@@ -14,7 +14,7 @@ struct SQLLinkTests {
         var isClosed = false
         let canListen = false
 
-        static let facts: [String?] = [nil, "0", SQLServer.tableVersion, "", "1", "1", "server", "process", nil]
+        static let facts: [String?] = [nil, "0", SQLServer.tableVersion, "", "1", "1", "server", "process", nil, "0"]
 
         init(_ handler: @escaping (SQLEvent) -> Void) {
             self.handler = handler
