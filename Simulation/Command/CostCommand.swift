@@ -12,16 +12,41 @@ enum CostCommand {
         notes: """
             A story is worse with the protections if requests pause for over 5 s longer, a
             safe leader is stopped, or two clients hold the lock. At most 1 % may be worse.
+
+            A quarter as many stories slow the nodes down, and compare with a textbook
+            client that waits 5 s. At most 2 % may stop a leader, have two holders, or miss
+            a tenth of the requests that come during the fault.
             """,
         run: { try await run($0).rawValue })
 
     private static func run(_ arguments: Arguments) async throws -> ExitCode {
         let first = try arguments.number("seed", 0...1_000_000_000, otherwise: 1)
+        let count = try arguments.number("stories", 1...10_000, otherwise: 200)
+        let jobs = try RedlockSim.jobs(arguments)
+        let bearsFaults = try await compareFaults(seeds: first..<first + count, jobs: jobs)
+        let bearsSlowness = try await compareSlowness(seeds: first..<first + (count + 3) / 4, jobs: jobs)
+        return bearsFaults && bearsSlowness ? .asExpected : .liveness
+    }
+
+    private static func compareSlowness(seeds: Range<Int>, jobs: Int) async throws -> Bool {
         let stories = try await Parallel.run(
-            count: arguments.number("stories", 1...10_000, otherwise: 200), of: "stories",
-            jobs: RedlockSim.jobs(arguments), start: [[FaultStory.Comparison]](),
+            count: seeds.count, of: "slow stories", jobs: jobs, start: [[String]](),
             work: { number, stories in
-                stories.append(try FaultStory(seed: UInt64(first + number)).compare())
+                stories.append(try SlowStory(seed: UInt64(seeds.lowerBound + number)).costs())
+                return true
+            },
+            add: { $0 += $1 })
+        let worse = stories.count { !$0.isEmpty }
+        Console.say(stories.joined().sorted())
+        Console.say("\(worse) of \(stories.count) slow stories are worse than with a patient client.")
+        return worse * 50 <= stories.count
+    }
+
+    private static func compareFaults(seeds: Range<Int>, jobs: Int) async throws -> Bool {
+        let stories = try await Parallel.run(
+            count: seeds.count, of: "stories", jobs: jobs, start: [[FaultStory.Comparison]](),
+            work: { number, stories in
+                stories.append(try FaultStory(seed: UInt64(seeds.lowerBound + number)).compare())
                 return true
             },
             add: { $0 += $1 })
@@ -34,6 +59,6 @@ enum CostCommand {
             "\(worse) of \(stories.count) stories are worse with the protections. Two holders: in "
                 + "\(count { !$0.protected.overlaps.isEmpty }) with them, and in \(count { !$0.unprotected.overlaps.isEmpty }) without."
         )
-        return worse * 100 > stories.count ? .liveness : .asExpected
+        return worse * 100 <= stories.count
     }
 }
