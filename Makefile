@@ -43,6 +43,7 @@ help:
 	@echo "make demo      watch two contenders, and nodes that die and come back (installs what is missing)"
 	@echo "make check     check the format and run the tests that a change of the core needs (a minute)"
 	@echo "make test      install what is missing, and run swift test with a short report"
+	@echo "make test-traits   the tests with TLS, PostgreSQL, MySQL and etcd"
 	@echo "make test-all  also test other stores, TLS, live faults, all seeds, and Debian 13 where it can"
 	@echo "make test-portable the tests with threads and sockets, on the POSIX calls that macOS uses in place of those of Linux"
 	@echo "make test-compose  run tests on the containers of docker-compose.yml (needs a Docker engine)"
@@ -96,6 +97,7 @@ build-trait-tests:
 	@swift build --build-tests --quiet $(TESTED) $(SWIFT_FLAGS)
 
 # The builds without any package trait and with all of them.
+slow = $(REDLOCK_TEST_SLOW)
 selection = $(only_io)
 test-traits:
 	@.ci/step plain .ci/plain $(SWIFT_FLAGS)
