@@ -19,7 +19,7 @@ struct RegressionTests {
         }
     }
 
-    @Test("every regression scenario has its expected outcome")
+    @Test("each regression of a sample has its expected outcome")
     func replay() throws {
         #expect(!Scenario.regressions.isEmpty && !Scenario.names.isEmpty)
         for path in sample(of: Scenario.regressions) {
