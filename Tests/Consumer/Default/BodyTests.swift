@@ -9,20 +9,20 @@ struct BodyTests {
     @Test("A body that is written in an actor runs on that actor", arguments: Call.allCases)
     func inActor(_ call: Call) async throws {
         let books = Books()
-        try await run(until: { await books.hasEntry }, { try await books.book(by: call, with: $0) })
+        try await run(call, until: { await books.hasEntry }, { try await books.book(by: call, with: $0) })
     }
 
     @Test("A body that is written in a class runs on the actor that owns the object", arguments: Call.allCases)
     func inOwnedClass(_ call: Call) async throws {
         let books = Books()
-        try await run(until: { await books.hasEntry }, { try await books.letLedgerBook(by: call, with: $0) })
+        try await run(call, until: { await books.hasEntry }, { try await books.letLedgerBook(by: call, with: $0) })
     }
 
     @Test("A body runs on the main actor if its caller does", arguments: Call.allCases)
     @MainActor func onMainActor(_ call: Call) async throws {
         let ledger = Ledger(owner: MainActor.shared)
         try await run(
-            until: { @MainActor in ledger.hasEntry }, { @MainActor in try await ledger.book(by: call, with: $0) })
+            call, until: { @MainActor in ledger.hasEntry }, { @MainActor in try await ledger.book(by: call, with: $0) })
     }
 
     @Test("The guide's two cures let a body call an async method of a local object that is not Sendable")
@@ -38,14 +38,19 @@ struct BodyTests {
         await redlock.shutdown()
     }
 
-    /// Lets time pass until the body has run, and then cancels the call: schedules and leaders never return by themselves.
+    /// Waits until the body has run, and then cancels the call: schedules and leaders never return by themselves.
     private func run(
-        until hasRun: @Sendable () async -> Bool, _ call: @escaping @Sendable (Redlock) async throws -> Void
+        _ call: Call, until hasRun: @Sendable () async -> Bool,
+        _ perform: @escaping @Sendable (Redlock) async throws -> Void
     ) async throws {
         let clock = ManualClock()
         let redlock = try Redlock(nodes: InMemoryNodes(1, clock: clock))
-        let task = Task { try await call(redlock) }
-        while await !hasRun(), !Task.isCancelled { await clock.advance(by: .seconds(5)) }
+        let task = Task { try await perform(redlock) }
+        try await eventually("the body has run") {
+            // Any other call could time out if the clock moved.
+            if [.schedule, .fencedSchedule].contains(call) { await clock.advance(by: .seconds(5)) }
+            return await hasRun()
+        }
         task.cancel()
         _ = await task.result
         await redlock.shutdown()
