@@ -49,7 +49,9 @@ struct MemoryTests {
             contention.overdue.insert(index)
         }
         for _ in indices { contention.dequeue(deque.removeFirst()) }
-        #expect(Heap(of: deque).largestBuffer == (above == 0 ? Limits.keptElements : 0))
+        // An array takes all of the block that malloc gives it, which may be a little larger than requested.
+        let kept: Int = min(Heap(of: deque).largestBuffer, Limits.keptElements)
+        #expect(kept == (above == 0 ? Limits.keptElements : 0))
         #expect(Heap(of: contention).largestBuffer <= Limits.keptElements)
     }
 
