@@ -19,6 +19,8 @@ enum TestEnvironment {
     }
 
     private static let preparation: Void = {
+        // Reading the option rejects a wrong value, also if no selected test depends on it.
+        _ = isThorough
         removeContributorSettings()
         keepServerDataInMemory()
     }()

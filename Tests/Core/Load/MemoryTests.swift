@@ -52,9 +52,8 @@ struct MemoryTests {
         // An array takes all of the block that malloc gives it, which may be a little larger than requested.
         let kept: Int = min(Heap(of: deque).largestBuffer, Limits.keptElements)
         #expect(kept == (above == 0 ? Limits.keptElements : 0))
-        #expect(Heap(of: contention).largestBuffer <= Limits.keptElements)
+        if above > 0 { #expect(Heap(of: contention).largestBuffer < Limits.keptElements) }
     }
-
 }
 
 /// What a value keeps on the heap, found by reflection.
