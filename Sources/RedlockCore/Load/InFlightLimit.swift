@@ -2,16 +2,19 @@
 ///
 /// A server that gets more commands than it can answer within the patience works only for callers who have given up. The rule: *after an
 /// answer that took over two thirds of the patience, the limit falls to half of what is in flight, once per round trip. Answers within a
-/// third of the patience raise it again.* A lower threshold would take distance for overload.
+/// third of the patience raise it again, by one in each round trip.* A lower threshold would take distance for overload. A faster rise would
+/// bring the overload back, as it would in TCP (Chiu and Jain, "Analysis of the increase and decrease algorithms", 1989).
 ///
 /// Above its initial size, the limit only adds throughput, and must not make the node late. There it grows only while queueing takes a small
 /// part of the node timeout, and halves when the node stalls.
 struct InFlightLimit: Sendable {
-    private let limits: ClosedRange<Int>
+    let limits: ClosedRange<Int>
     private(set) var size: Int
     /// The fastest answer under load on this connection. This much time is distance, and not queueing.
     private var fastest = Nanoseconds.forever
     private var loweredAt = Instant.distantPast
+    /// The answers that count towards the next rise of a lowered limit.
+    private var timelyAnswers = 0
 
     init(_ limits: ClosedRange<Int> = Limits.inFlightLimit) {
         precondition(limits.lowerBound > 0, "an in-flight limit has room for a command")
@@ -26,10 +29,17 @@ struct InFlightLimit: Sendable {
             size = min(size, max(inFlight / 2, Limits.lowestInFlightLimit))
             loweredAt = context.now
         } else if size < limits.lowerBound {
-            if delay < context.policy.patience / 3 { size += 1 }
+            if delay < context.policy.patience / 3 { recover() }
         } else if 2 * inFlight >= size {
             growIfPrompt(delay, timeout: context.parameters.nodeTimeout)
         }
+    }
+
+    private mutating func recover() {
+        timelyAnswers += 1
+        guard timelyAnswers >= size else { return }
+        timelyAnswers = 0
+        size += 1
     }
 
     /// Grows by one command for a prompt answer, which doubles the size in a round trip.
@@ -42,9 +52,6 @@ struct InFlightLimit: Sendable {
     }
 
     mutating func recordStall() { size = min(size, max(size / 2, limits.lowerBound)) }
-
-    /// Undoes the lowering, because all reclaims must arrive within the quarantine.
-    mutating func restore() { size = max(size, limits.lowerBound) }
 
     /// Gives up what the limit has gained, because the next connection may lead to another server. A lowered limit stays, because an
     /// overloaded server loses connections too.

@@ -54,8 +54,6 @@ struct CommandsInFlight: Sendable {
         }
     }
 
-    mutating func restoreLimit() { limit.restore() }
-
     mutating func append(_ command: PendingCommand) { all.append(command) }
 
     /// Removes the oldest command, which has been answered.

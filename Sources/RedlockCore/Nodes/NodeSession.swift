@@ -24,6 +24,8 @@ struct NodeSession: Sendable {
     var hasQueued: Bool { !queued.all.isEmpty }
     var waitingCount: Int { inFlight.all.count + queued.all.count }
     var isFull: Bool { waitingCount >= inFlight.limit.size }
+    /// All reclaims must arrive within the quarantine, so they cannot wait for the limit to grow.
+    var isFullForReclaims: Bool { waitingCount >= inFlight.limit.limits.upperBound }
 
     /// Whether it is connected and not stalled, and its answer to a release counts.
     var isResponsive: Bool { dialer.isReady && !isStalled && trust.alias == nil }

@@ -200,7 +200,6 @@ extension Nodes {
         recoveryEnd = max(recoveryEnd, sessions[node].trust.memory.recoveryEnd(batch.policy))
         post(.availabilityChanged, of: node)
         guard hasLostData(node, since: before.changeSeenAt) else { return }
-        sessions[node].inFlight.restoreLimit()
         let writes = sessions[node].repeatWrites(at: batch.context)
         batch.send(writes, to: node)
         post(.keysShortened(by: .forever), of: node)
@@ -430,8 +429,10 @@ extension Nodes {
         var free = NodeSet()
         var busy = NodeSet()
         for node in all where sessions[node].mayVoteSoon {
-            let isStalled = sessions[node].isStalled && !sessions[node].awaitsReclaims(at: context.now, policy: policy)
-            if sessions[node].isFull || waitsForStalled && isStalled {
+            let awaitsReclaims = sessions[node].awaitsReclaims(at: context.now, policy: policy)
+            let isStalled = sessions[node].isStalled && !awaitsReclaims
+            let isFull = awaitsReclaims ? sessions[node].isFullForReclaims : sessions[node].isFull
+            if isFull || waitsForStalled && isStalled {
                 busy.insert(node)
             } else if !isStalled {
                 free.insert(node)

@@ -94,7 +94,7 @@ struct PatienceTests {
         }
     }
 
-    @Test("Slow answers halve the in-flight limit once per round trip, down to 4, and prompt answers raise it")
+    @Test("Slow answers halve the in-flight limit once per round trip, down to 4, and timely ones raise it slowly")
     func inFlightLimit() {
         let policy = Policy(Parameters(nodes: 1))
         var limit = InFlightLimit()
@@ -109,7 +109,8 @@ struct PatienceTests {
         #expect(size(sentAt: 0, answeredAt: 500, inFlight: 10) == 10)
         #expect(size(sentAt: 500, answeredAt: 1_000, inFlight: 2) == 4)
         #expect(size(sentAt: 1_000, answeredAt: 1_200, inFlight: 2) == 4)
-        #expect(size(sentAt: 1_100, answeredAt: 1_200, inFlight: 1) == 5)
+        let rising = (1...9).map { _ in size(sentAt: 1_100, answeredAt: 1_200, inFlight: 1) }
+        #expect(rising == [4, 4, 4, 5, 5, 5, 5, 5, 6])
     }
 
     @Test("An attempt that never left the client is not released on the node")
