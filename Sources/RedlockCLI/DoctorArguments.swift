@@ -21,7 +21,7 @@ struct DoctorArguments: Sendable {
             .init("resource", value: .bytes("NAME"), help: "check the lock NAME and its counter; repeatable"),
             Option("ttl", value: .text("TIME"), help: "the TTL that has to survive a failover (30s)").orVariable(
                 "REDLOCK_TTL"),
-            .init("timeout", value: .text("TIME"), help: "time limit for all nodes together (3s; SQL 13s)"),
+            .init("timeout", value: .text("TIME"), help: "time limit for all nodes together (10s; SQL 20s)"),
             .init("watch", help: "repeat the examination, and print what changes"),
             .init("interval", value: .text("TIME"), help: "time between examinations with --watch (2s)"),
             .init("json", help: "print a JSON object for each examination"),
@@ -41,7 +41,7 @@ struct DoctorArguments: Sendable {
         let addresses = (try? NodeOptions.addresses(arguments)) ?? []
         let slowestDial = addresses.map(\.store.capabilities.shortestDialTimeout).reduce(.zero, max)
         expected.timeout =
-            try arguments.time("timeout", Self.timeoutLimits).map { Nanoseconds($0) } ?? .seconds(3) + slowestDial
+            try arguments.time("timeout", Self.timeoutLimits).map { Nanoseconds($0) } ?? .seconds(10) + slowestDial
         let prefix = arguments.bytes("key-prefix")
         expected.knowsPrefix = prefix != nil
         // The key belongs to no client, so the trials change nothing.

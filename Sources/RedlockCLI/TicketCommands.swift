@@ -43,7 +43,12 @@ enum TicketCommands {
 
     /// Nothing renews a ticket, so its TTL has to cover a whole step of a deploy.
     private static let defaultTTL = Duration.seconds(3_600)
-    private static let ticketNote = "TICKET is what `redlock acquire` printed, or - to read it from standard input."
+    /// `extend` and `release` dial only once, so that dial must outlast the stalls that other requests get through.
+    private static let connectTimeout = Duration.seconds(5)
+    private static let ticketNote = """
+        TICKET is what `redlock acquire` printed, or - to read it from standard input.
+        Here, the default of --connect-timeout is \(connectTimeout.argument).
+        """
 
     /// The named options of `redlock run`, and the options that all clients have.
     static func options(_ others: [String]) -> [Option] {
@@ -104,6 +109,7 @@ enum TicketCommands {
         var configuration = try ClientOptions.configuration(arguments)
         // No attempt outlasts the shortest quarantine, which a slow dial would. A ticket sets no key, so a longer one costs nothing.
         configuration.automaticQuarantine.shortest = configuration.automaticQuarantine.job
+        if !arguments.has("connect-timeout") { configuration.connectTimeout = connectTimeout }
         let prefix = ticket.keyPrefix
         if prefix != configuration.keyPrefixBytes {
             Console.complain("redlock: the ticket was made with --key-prefix \(prefix.shellWord), so that is used")

@@ -7,7 +7,7 @@ extension NodeFindings {
         let timeout = expected.nodeTimeout
         let patience = Rules.patience(nodeTimeout: timeout)
         let longestAttempt = expected.quarantines ? min(patience, expected.quarantineTimes.shortest) : patience
-        let change = "Use a node that is closer or less busy. SLOWLOG GET shows slow commands."
+        let change = "Use a node that is closer or less busy. On Redis, SLOWLOG GET shows slow commands."
         // An attempt may need two round trips: one confirms the server, and one sets the key.
         if trip.median * 2 >= longestAttempt {
             findings.append(

@@ -7,6 +7,8 @@ import RedlockRedis
 enum Probe {
     /// The number of clock readings. The one with the shortest round trip counts.
     static let clockSamples = 7
+    /// A slow server gets only the readings that begin within this time.
+    private static let samplingTime = Nanoseconds.seconds(1)
     /// How long a server may take to show whether it speaks TLS, in nanoseconds.
     private static let detectionLimit: Int64 = 1_000_000_000
 
@@ -83,7 +85,7 @@ enum Probe {
         let info = try ask(NodeAnswers.questions, connection: &connection)
         let answeredAt = now
         var samples: [NodeAnswers.ClockSample] = []
-        for _ in 0..<clockSamples {
+        while samples.isEmpty || samples.count < clockSamples && now - answeredAt < samplingTime {
             let wall = WallClock.microseconds
             let sentAt = now
             let reply = try ask([["TIME"]], connection: &connection)[0]

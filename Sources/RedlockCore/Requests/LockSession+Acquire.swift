@@ -30,7 +30,10 @@ extension LockSession {
         precondition(request.maximumAttempts == 1, "an adoption has one attempt")
         self.adoption = adoption
         machine.beginAttempt(as: adoption.ownerID, at: effects.context)
-        return askAllNodes(command(.extend(milliseconds: request.ttl.millisecondsRoundedUp)), effects: &effects)
+        var command = command(.extend(milliseconds: request.ttl.millisecondsRoundedUp))
+        // On a slow node, the only attempt has no time to load the script in a second round trip.
+        command.scriptMode = .source
+        return askAllNodes(command, effects: &effects)
     }
 
     /// Fails an attempt that the ``Backlog`` could not admit in time. It asks no node.
