@@ -3,6 +3,8 @@ package struct AdminRequest: Sendable {
     package let commands: [Command]
     /// Whether it is answered as soon as a quorum has carried out all commands, so that a slow minority does not delay it.
     package var endsAtQuorum = false
+    /// Whether it waits for a late quorum beyond the patience, for as long as the connections last.
+    package var outlastsPatience = false
     /// The nodes to ask; nil for all.
     package var nodes: NodeSet?
 
@@ -43,6 +45,7 @@ struct AdminRequests: Sendable {
     private struct Open {
         let id: AdminRequestID
         let endsAtQuorum: Bool
+        let patience: Nanoseconds
         var nodes: [AdminRequest.Answers]
         var late = NodeSet()
         var patienceEnd = Instant.distantFuture
@@ -56,7 +59,7 @@ struct AdminRequests: Sendable {
             nodes[node].at = context.now
             guard !vote.isLate else {
                 late.insert(node)
-                patienceEnd = min(patienceEnd, context.now + (context.policy.patience - timeout))
+                patienceEnd = min(patienceEnd, context.now + (patience - timeout))
                 return
             }
             nodes[node].missing -= 1
@@ -78,7 +81,8 @@ struct AdminRequests: Sendable {
         precondition(!adminRequest.commands.isEmpty, "an admin request without a question has no end")
         let unanswered = AdminRequest.Answers(at: effects.now, missing: adminRequest.commands.count)
         let nodes = Array(repeating: unanswered, count: effects.nodes.all.count)
-        open.append(Open(id: id, endsAtQuorum: adminRequest.endsAtQuorum, nodes: nodes))
+        let patience = adminRequest.outlastsPatience ? Limits.longestTTL : effects.policy.patience
+        open.append(Open(id: id, endsAtQuorum: adminRequest.endsAtQuorum, patience: patience, nodes: nodes))
         var failures: [NodeFailure] = []
         for command in adminRequest.commands {
             let sent = effects.nodes.broadcast(

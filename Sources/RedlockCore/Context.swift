@@ -36,6 +36,9 @@ final class Policy: Sendable {
     let patience: Nanoseconds
     /// For how long after a node has stalled requests wait for it: the rest of the patience and one reconnect, 4.5 s by default.
     let stallWait: Nanoseconds
+    /// An answer that takes longer shows an overload, and not just distance: 2 s by default. SQL servers and etcd get the whole patience,
+    /// because a command waits there for the transaction before its own.
+    let overloadDelay: Nanoseconds
 
     init(_ parameters: Parameters) {
         self.parameters = parameters
@@ -46,6 +49,7 @@ final class Policy: Sendable {
         dialPause = times.reaction / 6
         longestAttempt = Rules.longestAttempt(parameters)
         patience = Rules.patience(nodeTimeout: parameters.nodeTimeout)
+        overloadDelay = min(max(patience * 2 / 3, parameters.nodeTimeout * 2), patience)
         stallWait =
             parameters.reconnectWait > .zero ? patience - parameters.nodeTimeout + parameters.reconnectWait : .zero
     }

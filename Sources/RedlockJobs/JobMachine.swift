@@ -66,6 +66,8 @@ package struct JobMachine: Sendable {
             }
         // The fastest quorum may have a node whose record cannot be read.
         request.endsAtQuorum = !hasFailedOnce
+        // On a slow server, each retry would time out as the first try has.
+        request.outlastsPatience = hasFailedOnce
         return request
     }
 

@@ -1,9 +1,9 @@
 /// How many commands may wait for one node before new attempts and renewals wait in this process.
 ///
 /// A server that gets more commands than it can answer within the patience works only for callers who have given up. The rule: *after an
-/// answer that took over two thirds of the patience, the limit falls to half of what is in flight, once per round trip. Answers within a
-/// third of the patience raise it again, by one in each round trip.* A lower threshold would take distance for overload. A faster rise would
-/// bring the overload back, as it would in TCP (Chiu and Jain, "Analysis of the increase and decrease algorithms", 1989).
+/// answer that took longer than ``Policy/overloadDelay``, the limit falls to half of what is in flight, once per round trip. Other answers
+/// raise it again, by one in each round trip.* A faster rise would bring the overload back, as it would in TCP (Chiu and Jain, "Analysis of the
+/// increase and decrease algorithms", 1989).
 ///
 /// Above its initial size, the limit only adds throughput, and must not make the node late. There it grows only while queueing takes a small
 /// part of the node timeout, and halves when the node stalls.
@@ -25,11 +25,12 @@ struct InFlightLimit: Sendable {
     /// - Parameter inFlight: How many commands were unanswered, including this one.
     mutating func recordAnswer(sentAt: Instant, inFlight: Int, at context: borrowing Context) {
         let delay = context.now - sentAt
-        if delay > context.policy.patience * 2 / 3, sentAt >= loweredAt {
+        if delay > context.policy.overloadDelay {
+            guard sentAt >= loweredAt else { return }
             size = min(size, max(inFlight / 2, Limits.lowestInFlightLimit))
             loweredAt = context.now
         } else if size < limits.lowerBound {
-            if delay < context.policy.patience / 3 { recover() }
+            recover()
         } else if 2 * inFlight >= size {
             growIfPrompt(delay, timeout: context.parameters.nodeTimeout)
         }

@@ -10,7 +10,7 @@ struct CommandsInFlight: Sendable {
     /// How many of those are not releases.
     private var lateVotes = 0
     private var lastAnswerAt = Instant(nanoseconds: 0)
-    /// How long the last answer took.
+    /// How long the last answer took, also if it came on an earlier connection.
     private(set) var lastDelay = Nanoseconds.zero
     private(set) var limit: InFlightLimit
 
@@ -26,6 +26,9 @@ struct CommandsInFlight: Sendable {
     /// When the oldest command was sent; the distant future if there is none.
     var waitingSince: Instant { all.isEmpty ? .distantFuture : all[0].sentAt }
 
+    /// Since when an answer is due and none has come; the distant future if none is due.
+    var silentSince: Instant { max(waitingSince, lastAnswerAt) }
+
     var nextTimeout: Instant { timedOut < all.count ? all[timedOut].deadline : .distantFuture }
 
     /// From when a new connection that answers shows that this one is dead: after this much silence.
@@ -33,12 +36,12 @@ struct CommandsInFlight: Sendable {
     /// If even the commands that opened the connection are unanswered, the server is slow. Another connection would only add to its load.
     func replaceableFrom(connectedAt: Instant?, silence: Nanoseconds) -> Instant {
         guard isStalled, all[0].sentAt != connectedAt else { return .distantFuture }
-        return max(all[0].deadline, max(all[0].sentAt, lastAnswerAt) + silence)
+        return max(all[0].deadline, silentSince + silence)
     }
 
     /// When the connection counts as dead.
     func silenceDeadline(_ policy: Policy) -> Instant {
-        all.isEmpty ? .distantFuture : max(lastAnswerAt, all[0].sentAt) + policy.parameters.silenceTimeout
+        silentSince + policy.parameters.silenceTimeout
     }
 
     /// Whether a change of the record, or a release that no broadcast waits for, is unanswered.
@@ -85,7 +88,6 @@ struct CommandsInFlight: Sendable {
     mutating func removeAll() -> [PendingCommand] {
         timedOut = 0
         lateVotes = 0
-        lastDelay = .zero
         isStalled = false
         limit.reset()
         return all.removeAll()

@@ -30,9 +30,15 @@ struct NodeSession: Sendable {
     /// Whether it is connected and not stalled, and its answer to a release counts.
     var isResponsive: Bool { dialer.isReady && !isStalled && trust.alias == nil }
 
-    /// Whether it is connected, and has left no command unanswered for longer than the patience.
+    /// Whether it is connected, and has not been silent for longer than the patience.
     func isHealthy(at context: borrowing Context) -> Bool {
-        dialer.isReady && context.now < inFlight.waitingSince + context.policy.patience
+        dialer.isReady && context.now < inFlight.silentSince + context.policy.patience
+    }
+
+    /// A dial takes several round trips, so a server that is known to be slow gets more than the connect timeout. Others do not, because a
+    /// dial that hangs uses up a holder's time to reclaim.
+    func dialTimeout(_ policy: Policy) -> Nanoseconds {
+        max(policy.dialTimeout(of: trust.node), min(inFlight.lastDelay * Limits.roundTripsPerDial, policy.patience * 2))
     }
 
     /// From when the node is expected to grant. That is never for a node which has been away for longer than a reconnect takes.

@@ -216,9 +216,7 @@ extension Nodes {
 extension Nodes {
     private mutating func beginConfirmation(_ node: Int, into batch: inout Batch) {
         let connection = newConnection()
-        // On a busy server, the handshake waits in the same queue as the commands.
-        let timeout = max(
-            batch.policy.dialTimeout(of: node), min(sessions[node].inFlight.lastDelay, batch.policy.patience) * 2)
+        let timeout = sessions[node].dialTimeout(batch.policy)
         sessions[node].trust.confirmation.beginDial(connection, at: batch.now, timeout: timeout)
         batch.directives.append(.beginConfirmation(node: node, connection))
     }
@@ -458,9 +456,8 @@ extension Nodes {
 
     mutating func connect(_ node: Int, into batch: inout Batch) {
         let connection = newConnection()
-        guard
-            sessions[node].dialer.beginDial(connection, timeout: batch.policy.dialTimeout(of: node), at: batch.context)
-        else { return }
+        let timeout = sessions[node].dialTimeout(batch.policy)
+        guard sessions[node].dialer.beginDial(connection, timeout: timeout, at: batch.context) else { return }
         batch.directives.append(.connect(node: node, connection))
     }
 

@@ -108,8 +108,7 @@ struct PatienceTests {
         #expect(size(sentAt: 0, answeredAt: 401, inFlight: 20) == 10)
         #expect(size(sentAt: 0, answeredAt: 500, inFlight: 10) == 10)
         #expect(size(sentAt: 500, answeredAt: 1_000, inFlight: 2) == 4)
-        #expect(size(sentAt: 1_000, answeredAt: 1_200, inFlight: 2) == 4)
-        let rising = (1...9).map { _ in size(sentAt: 1_100, answeredAt: 1_200, inFlight: 1) }
+        let rising = (1...9).map { _ in size(sentAt: 1_000, answeredAt: 1_400, inFlight: 1) }
         #expect(rising == [4, 4, 4, 5, 5, 5, 5, 5, 6])
     }
 
@@ -121,5 +120,31 @@ struct PatienceTests {
             script.run()
             #expect(!script.sent(0).contains { $0.isAcquire || $0.isRelease })
         }
+    }
+
+    @Test("A retried write of a job's record waits for a late answer beyond the patience", arguments: [false, true])
+    func lateRecord(outlastsPatience: Bool) {
+        play(nodes: 1) { script in
+            var request = AdminRequest.trialWrite
+            request.outlastsPatience = outlastsPatience
+            let id = script.adminRequest(request)
+            for _ in 0..<2 { script.advance(by: patience) }
+            script.reply(0, .granted)
+            #expect(script.answers(id)?.map(\.isSuccess) == [outlastsPatience])
+        }
+    }
+
+    @Test(
+        "A dial to a slow server gets four times its last delay, within limits",
+        arguments: [(10, 1_000), (280, 1_120), (900, 1_200)])
+    func slowRedial(delay: Int64, timeout: Int64) {
+        let policy = Policy(Parameters(nodes: 1))
+        var context = Context(now: Instant(nanoseconds: 0), policy: policy)
+        var session = NodeSession()
+        session.inFlight.append(PendingCommand(Command(asking: .clock), at: context))
+        context.now = context.now + .milliseconds(delay)
+        _ = session.takeAnswered(at: context)
+        _ = session.inFlight.removeAll()
+        #expect(session.dialTimeout(policy) == .milliseconds(timeout))
     }
 }
