@@ -57,9 +57,12 @@ final class WaitScope: Sendable {
 
     var hasEnded: Bool { state.withLock { $0.hasEnded } }
 
+    /// Whether the current task was cancelled, or its scope has ended.
+    static var isInterrupted: Bool { Task.isCancelled || current?.hasEnded == true }
+
     /// Throws if the task is cancelled, or its scope has ended.
     static func check() throws {
-        if Task.isCancelled || current?.hasEnded == true { throw CancellationError() }
+        if isInterrupted { throw CancellationError() }
     }
 
     /// Suspends the task like ``Suspension/wait(onCancel:_:)``, and calls `interrupt` if it is cancelled or its scope ends.

@@ -110,7 +110,7 @@ extension RunCommand {
             await holder.lease.lossOrLapse() ?? end.termination.map { _ in lossWhileStopped(of: options.resource) }
         let outcome = RunAttempt.Outcome(end, loss: loss)
         let watch =
-            outcome == .succeeded ? watchRelease(job, upTo: options.ttl, exitCode: ExitCode.lost, log: log) : nil
+            outcome == .succeeded ? watchRelease(job, exitCode: ExitCode.lost, log: log) : nil
         defer { watch?.cancel() }
         do { try await holder.finish(outcome) } catch { return .lost(error, end) }
         return loss.map { .lost($0, end) } ?? .done(end)

@@ -135,7 +135,7 @@ enum RunCommand {
         // Only the release depends on this, so it need not come at the start of the command.
         lease.beginWork(options.kind)
         let code = outcome.termination != nil ? ExitCode.lost : outcome.exitCode
-        let watch = options.minimumHold != nil ? watchRelease(job, upTo: options.ttl, exitCode: code, log: log) : nil
+        let watch = options.minimumHold != nil ? watchRelease(job, exitCode: code, log: log) : nil
         defer { watch?.cancel() }
         do {
             try await lease.releaseAfterWork()
@@ -158,7 +158,7 @@ enum RunCommand {
 
     /// Prints a line if the nodes take long to store a minimum hold or a run's result, and ends the program if it is asked to end.
     @MainThread
-    static func watchRelease(_ job: Job, upTo limit: Duration, exitCode: Int32, log: EventLog) -> Task<
+    static func watchRelease(_ job: Job, exitCode: Int32, log: EventLog) -> Task<
         Void, any Error
     > {
         MainThread.start {
@@ -168,7 +168,7 @@ enum RunCommand {
                 if job.isAskedToEnd { break }
                 guard round == 0 else { continue }
                 log.warning(
-                    "the command has ended; waiting up to \(limit.argument) for the nodes to record that",
+                    "the command has ended; waiting for the nodes to record that",
                     event: "waiting")
             }
             log.failure(

@@ -4,19 +4,28 @@ internal import RedlockJSON
 // A record is stored as JSON, so that an operator can read it with the store's own client.
 
 extension JobRecord {
-    var value: VersionedValue {
+    /// It is above every version that a record reaches by counting.
+    private static let successRank: Int64 = 500_000_000_000_000
+
+    /// The version by which a node orders the record. Under the key of a run, only a success may replace a success. Counting cannot ensure
+    /// that, because versions begin again when the nodes lose their data.
+    func storedVersion(under key: [UInt8]) -> Int64 {
+        RecordKey.isOfRun(key) && latest?.outcome == .succeeded ? Self.successRank + version : version
+    }
+
+    func value(under key: [UInt8]) -> VersionedValue {
         let json = JSON.record([
             "latest": latest?.json, "last_success": lastSuccess?.json, "last_failure": lastFailure?.json,
             "last_skipped": lastSkipped.map(JSON.number), "pending_from": pendingFrom.map(JSON.number),
         ])
-        return VersionedValue(version: version, text: json.ascii)
+        return VersionedValue(version: storedVersion(under: key), text: json.ascii)
     }
 
     /// Nil if the value is no record.
     package init?(_ value: VersionedValue) {
         guard value.version > 0, let json = try? JSON(parsing: value.text), case .object = json else { return nil }
         self.init()
-        version = value.version
+        version = value.version % Self.successRank
         latest = json["latest"].flatMap(RunAttempt.init)
         lastSuccess = json["last_success"].flatMap(RunAttempt.init)
         lastFailure = json["last_failure"].flatMap(RunAttempt.init)

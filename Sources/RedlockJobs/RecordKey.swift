@@ -16,11 +16,12 @@ package enum RecordKey {
         return lock + [separator] + escaped + runSuffix.utf8
     }
 
+    package static func isOfRun(_ key: [UInt8]) -> Bool { key.reversed().starts(with: runSuffix.utf8.reversed()) }
+
     /// The key of the lock that a record belongs to; nil if the key is that of no record.
     package static func lock(of key: [UInt8]) -> [UInt8]? {
-        func ends(with suffix: String) -> Bool { key.suffix(suffix.utf8.count).elementsEqual(suffix.utf8) }
-        if ends(with: jobSuffix) { return key.dropLast(jobSuffix.utf8.count) }
-        guard ends(with: runSuffix), let end = key.lastIndex(of: separator) else { return nil }
+        if key.reversed().starts(with: jobSuffix.utf8.reversed()) { return key.dropLast(jobSuffix.utf8.count) }
+        guard isOfRun(key), let end = key.lastIndex(of: separator) else { return nil }
         return Array(key[..<end])
     }
 }

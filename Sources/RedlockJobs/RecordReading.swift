@@ -48,9 +48,10 @@ package struct RecordReading: Sendable {
     }
 
     private mutating func addNewest(of copies: [Copy], under key: [UInt8]) {
-        let newest = copies.max { $0.record.version < $1.record.version }
+        let newest = copies.max { $0.record.storedVersion(under: key) < $1.record.storedVersion(under: key) }
         records.append(newest?.record ?? JobRecord())
-        let isOnAllNodes = copies.count { $0.record.version == newest?.record.version } == votes.count
+        let version = newest?.record.storedVersion(under: key)
+        let isOnAllNodes = copies.count { $0.record.storedVersion(under: key) == version } == votes.count
         guard let newest, newest.remaining > .zero, !isOnAllNodes else { return }
         let lifetime = newest.remaining == .forever ? nil : newest.remaining.millisecondsRoundedUp
         writeBacks.append(.write(newest.record, under: key, for: lifetime))
@@ -60,7 +61,7 @@ package struct RecordReading: Sendable {
 extension Command {
     /// - Parameter lifetime: In milliseconds; nil for no expiry.
     static func write(_ record: JobRecord, under key: [UInt8], for lifetime: Int64?) -> Command {
-        Command(.write(record.value, milliseconds: lifetime), key: key, ownerID: .anonymous)
+        Command(.write(record.value(under: key), milliseconds: lifetime), key: key, ownerID: .anonymous)
     }
 }
 

@@ -254,7 +254,7 @@ struct OnceTests {
     func impatient() async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = try cluster.start("exec $RUN --ttl 60s --once 2026-12-01 r -- redis-cli -u $REDLOCK_NODES SHUTDOWN")
-        await job.skip(to: "waiting up to")
+        await job.skip(to: "waiting for the nodes")
         job.process.signal(SIGTERM)
         await job.expect(exit: 76, ["too few nodes have recorded that"])
     }
@@ -266,5 +266,17 @@ struct OnceTests {
         await job.skip(to: "command ended")
         job.process.signal(SIGWINCH)
         await job.expect(exit: 0)
+    }
+
+    @Test("A success is recorded although the node is full for longer than the TTL")
+    func fullNode() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start(
+            "exec $RUN -v --ttl 4s --once v1 r -- redis-cli -u $REDLOCK_NODES CONFIG SET maxmemory 1")
+        await job.skip(to: "command ended")
+        for _ in 0..<5 { await job.skip(to: "renewed") }
+        cluster.onAll("CONFIG", "SET", "maxmemory", "0")
+        await job.expect(exit: 0)
+        try await cluster.expect("$RUN --once v1 r -- false", exits: 77)
     }
 }

@@ -130,4 +130,17 @@ final class JobMachineTests {
         var machine = holder(of: "a")
         #expect([drive(&machine, on: [0, 1, 2]), drive(&machine, on: [0, 1, 2])] == [false, true])
     }
+
+    @Test("A failure from before a loss of data does not undo a later success", arguments: [[0], [0, 1, 2]])
+    func resentFailure(reaching nodes: [Int]) {
+        succeed("yesterday", on: [0, 1, 2])
+        var failed = holder(of: "today")
+        drive(&failed, on: [0, 1, 2])
+        failed.finish(.failed(reason: "exit code 1"), at: 0)
+        stores = stores.map { _ in StoredKeys() }
+        succeed("today", on: [1, 2])
+        send(failed.nodeRequest, to: nodes)
+        var next = holder(of: "today")
+        #expect(!drive(&next, on: [0, 1]))
+    }
 }

@@ -68,6 +68,6 @@ extension SimulatedNode {
 extension Command {
     fileprivate var writesRunRecord: Bool {
         guard case .write = operation else { return false }
-        return key.reversed().starts(with: RecordKey.runSuffix.utf8.reversed())
+        return RecordKey.isOfRun(key)
     }
 }

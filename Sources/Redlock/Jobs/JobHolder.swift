@@ -47,14 +47,13 @@ package struct JobHolder<Held: Lease>: Sendable {
         return nil
     }
 
-    /// Stores and reports the outcome of the attempt, and releases the lock. Neither a cancellation nor a shutdown stops it.
+    /// Stores and reports the outcome of the attempt, and releases the lock.
     ///
-    /// - Throws: `notRemembered` if no quorum has stored a success within one TTL; `lost` if it is stored, but the lock had
+    /// - Throws: `notRemembered` if no quorum has stored a success; `lost` if it is stored, but the lock had
     ///   been lost, so that another holder may have worked beside this one.
     package consuming func finish(_ outcome: RunAttempt.Outcome) async throws(RedlockError) {
         let attempt = machine.finish(outcome, at: clock.wallMilliseconds)
-        // An attempt without an outcome counts as failed, so only a success is worth waiting for.
-        let votes = await storeOutcome(within: outcome == .succeeded ? lease.ttl : .zero)
+        let votes = await store(outcome)
         var failure: RedlockError?
         if outcome == .succeeded, let votes {
             let message =
@@ -67,12 +66,16 @@ package struct JobHolder<Held: Lease>: Sendable {
         if outcome == .succeeded, let loss = lease.loss, loss.code == .lost { throw loss }
     }
 
-    /// Returns nil if a quorum has stored it, and otherwise the last votes.
-    private mutating func storeOutcome(within time: Nanoseconds) async -> [Vote]? {
-        let deadline = clock.now() + time
+    /// Returns nil if a quorum has stored the outcome, and otherwise the last votes.
+    ///
+    /// An attempt without an outcome counts as failed, so only a success is retried: for one TTL, and then for as long as the lease is valid
+    /// and the caller has not been asked to stop.
+    private mutating func store(_ outcome: RunAttempt.Outcome) async -> [Vote]? {
+        let earliestEnd = clock.now() + lease.ttl
         while case .retry(let votes) = await askNodes() {
+            let hasTime = clock.now() < earliestEnd || lease.isValid && !WaitScope.isInterrupted
             // A shutdown releases a lease that has expired, and then closes the connections.
-            guard clock.now() < deadline, !lease.state.releaseBegun else { return votes }
+            guard outcome == .succeeded, hasTime, !lease.state.releaseBegun else { return votes }
             await pause()
         }
         return nil

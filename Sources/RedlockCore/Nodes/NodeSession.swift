@@ -285,6 +285,7 @@ extension NodeSession {
     /// that was asked.
     mutating func endConnection(reason: String, kind: Outage, at context: inout Context) -> Disconnection {
         let failure: Vote.Failure = dialer.isReady ? .connectionLost(reason) : .unreachable(reason)
+        if dialer.isReady { recentWrites.forgetOld(at: min(inFlight.waitingSince, context.now)) }
         let sent = inFlight.removeAll()
         var droppedReleases = 0
         for pending in sent { releaseRetries.recordUnanswered(pending.command) }
@@ -352,6 +353,7 @@ extension NodeSession {
 
     /// Takes the answer to a probe, and returns the commands that follow from it.
     mutating func recordProbe(_ facts: NodeFacts, sentAt: Instant, in batch: inout Batch) -> [Command] {
+        recentWrites.forgetOld(at: sentAt)
         let recordChange = observe(facts, isHandshake: false, askedAt: sentAt, in: &batch)
         if !trust.needsConfirmation(batch.policy) { trust.confirmation.confirm(at: sentAt) }
         let wasReadBack = isReadingBack

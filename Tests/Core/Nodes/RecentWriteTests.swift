@@ -86,4 +86,17 @@ struct RecentWriteTests {
             #expect(repeated.last?.scriptMode == .source)
         }
     }
+
+    @Test("A record that was written long before the loss of data is not sent again")
+    func oldRecord() {
+        play { script, _ in
+            let value = VersionedValue(version: 3, text: "failed")
+            let write = Command(.write(value, milliseconds: nil), key: [1], ownerID: .anonymous)
+            _ = script.adminRequest(.send([write]))
+            script.run(for: Limits.recentWriteAge + .seconds(1))
+            script[server: 0] = Script.Server(name: "replica")
+            script.run(for: .seconds(2))
+            #expect(script.sent(0).count { $0.operation == write.operation } == 1)
+        }
+    }
 }
