@@ -29,7 +29,7 @@ package struct CronSchedule: Hashable, Sendable {
         }
         minutes = try Field(words[0], name: "minute", limits: 0...59)
         hours = try Field(words[1], name: "hour", limits: 0...23)
-        days = try Field(words[2], name: "day", limits: 1...31)
+        days = try Field(words[2], name: "day", limits: 1...31, allowsLast: true)
         months = try Field(
             words[3], name: "month", limits: 1...12, names: "jan feb mar apr may jun jul aug sep oct nov dec")
         weekdays = try Field(words[4], name: "weekday", limits: 0...7, names: "sun mon tue wed thu fri sat")
@@ -83,7 +83,7 @@ package struct CronSchedule: Hashable, Sendable {
     /// If both the day and the weekday are restricted, one of them is enough.
     private func matches(day: Int64) -> Bool {
         let date = CivilDate(days: day)
-        let isDay = days.contains(date.day)
+        let isDay = days.contains(date.day) || days.hasLast && CivilDate(days: day + 1).day == 1
         let isWeekday = weekdays.contains(date.weekday) || weekdays.contains(date.weekday + 7)
         return months.contains(date.month)
             && (days.isUnrestricted || weekdays.isUnrestricted ? isDay && isWeekday : isDay || isWeekday)
@@ -96,17 +96,22 @@ extension CronSchedule {
         private var bits: UInt64 = 0
         let isStar: Bool
         let isUnrestricted: Bool
+        /// Whether the list has `L`, the last day of the month.
+        let hasLast: Bool
 
-        init(_ text: Substring, name: String, limits: ClosedRange<Int>, names: String = "") throws(RedlockError) {
+        init(_ text: Substring, name: String, limits: ClosedRange<Int>, names: String = "", allowsLast: Bool = false)
+            throws(RedlockError)
+        {
             let items = String(text.map { $0 == "?" ? "*" : $0 }).split(separator: ",")
             isStar = items.first?.first == "*"
             isUnrestricted = items.contains("*") || items.contains("*/1")
-            for item in items.isEmpty ? [text] : items {
+            hasLast = allowsLast && items.contains("l")
+            for item in items.isEmpty ? [text] : items where !(allowsLast && item == "l") {
                 guard let values = Self.values(item, limits: limits, names: names.split(separator: " ")) else {
                     throw RedlockError(
                         .invalidArgument,
                         "the \(name) of the schedule must be from \(limits.lowerBound) to \(limits.upperBound), "
-                            + "written as *, 5, 1-5, 1,3 or */2"
+                            + "written as *, 5, 1-5, 1,3 or */2\(allowsLast ? ", or L for the last" : "")"
                             + (names.isEmpty ? "" : ", or by the names \(names); a range goes upwards"))
                 }
                 for value in values { bits |= 1 << value }

@@ -20,6 +20,7 @@ extension Redlock {
         }
 
         /// Due by an expression of crontab(5) or of a Kubernetes CronJob: `0 3 * * *`, `0/5 * ? * MON-FRI`, `@daily`, `@every 1h30m`.
+        /// As in Quartz, the day `L` is the last of the month.
         ///
         /// A time of day that a change of the clock skips is due right after the change. One that it repeats is due the first time.
         ///

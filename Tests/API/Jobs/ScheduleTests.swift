@@ -30,4 +30,13 @@ struct ScheduleTests {
         let times = [midnight, noon].map { $0.times(at: 60_000) { _ in 0 } }
         #expect(times == [DueTimes(last: 0, next: 86_400_000), nil])
     }
+
+    @Test("The day L is the last of the month, also in a leap year", arguments: [("L", 760, 789), ("15,L", 775, 789)])
+    func lastDay(days: String, last: Int64, next: Int64) throws {
+        let day: Int64 = 86_400_000
+        // Day 780 is 20 February 1972.
+        let times = try CronSchedule("0 0 \(days) * *").times(at: 780 * day) { _ in 0 }
+        #expect(times == DueTimes(last: last * day, next: next * day))
+        #expect(throws: RedlockError.self) { try CronSchedule("0 \(days) * * *") }
+    }
 }
