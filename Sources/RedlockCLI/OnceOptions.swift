@@ -14,8 +14,10 @@ struct OnceOptions: Sendable {
     let memory: Duration?
     let isRerun: Bool
     private(set) var policy = JobPolicy()
-    /// Whether to exit with 0 if the run is done, skipped, or running elsewhere.
+    /// Whether to exit with 0 if the run is done or skipped, or is a scheduled run that is running elsewhere.
     let succeedsIfSkipped: Bool
+    /// Whether the wait lasts for as long as another process works on this run.
+    let awaitsOtherAttempts: Bool
 
     /// The options that name a run.
     static let names = ["once", "every", "schedule"]
@@ -32,7 +34,7 @@ struct OnceOptions: Sendable {
         .init("once", value: .text("NAME"), help: "once for this name, such as a date or a version"),
         .init("once-for", value: .text("TIME"), help: "how long to remember older runs (with --once: for ever)"),
         .init("rerun", help: "run now, even if the run is done or has no attempt left"),
-        .init("once-ok", help: "exit with 0 if this run is done, skipped or under way"),
+        .init("once-ok", help: "exit with 0 if this run is done or skipped; with a schedule, also if it is under way"),
         .init("attempts", value: .text("COUNT"), help: "how often a run may fail (7; with --once no limit)"),
         .init("retry-delay", value: .text("TIME"), help: "pause after a failure; doubles up to 6m (10s)"),
         .init("starting-deadline", value: .text("TIME"), help: "skip a run not begun by then (none)"),
@@ -57,11 +59,20 @@ struct OnceOptions: Sendable {
         memory = try arguments.time("once-for", JobPolicy.timeLimits)
         isRerun = arguments.has("rerun")
         succeedsIfSkipped = arguments.has("once-ok")
+        awaitsOtherAttempts = name == "once" && !["wait", "nonblock"].contains(where: arguments.has)
         if arguments.has("attempts") {
             policy.attempts = try arguments.number("attempts", JobPolicy.attemptLimits, otherwise: 1)
         }
         policy.retryDelay = try arguments.time("retry-delay", JobPolicy.delayLimits) ?? policy.retryDelay
         policy.startingDeadline = try arguments.time("starting-deadline", JobPolicy.timeLimits)
+    }
+
+    /// Why this process must not repeat the attempt that is about to begin; nil if it may.
+    var obstacleToRetry: String? {
+        if StandardStreams.hasInput { return "a retry would not get its standard input" }
+        guard policy.attempts == nil, StandardStreams.outputMayBeData else { return nil }
+        return
+            "a retry would append to the output of the failed attempt. Redirect inside COMMAND, or pass --attempts if the output is only a log"
     }
 
     /// Says that this start is far from any due time, as when the scheduler has another time zone; nil if it is near one.

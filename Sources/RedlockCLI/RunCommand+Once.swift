@@ -24,13 +24,14 @@ extension RunCommand {
             isRerun: once.isRerun,
             policy: once.policy, configuration: redlock.configuration)
         if let warning = once.lateStartWarning { log.warning(warning, event: "lateStart") }
-        let deadline = redlock.deadline(after: max(options.wait, shortestWait))
         let retriesEnd = ContinuousClock.now + options.wait
         do {
             while true {
-                switch try await redlock.beginRun(&request, kind: .exclusive, until: deadline) {
+                switch try await begin(
+                    &request, within: retriesEnd - .now, once: once, options: options, redlock: redlock, log: log)
+                {
                 case .begun(let attempt, let holder):
-                    let mayRetry = !hasInput
+                    let obstacle = once.obstacleToRetry
                     let outcome = try await work(
                         jobs.current, on: attempt, as: holder, options: options, redlock: redlock, log: log)
                     guard once.timetable != nil, !once.isRerun, outcome.isWorthRetrying, !jobs.shouldExit else {
@@ -43,7 +44,7 @@ extension RunCommand {
                     guard let pause = request.pause(after: attempt, at: WallClock.microseconds / 1_000) else {
                         return giveUp("no attempt is left before the next run")
                     }
-                    guard mayRetry else { return giveUp("a retry would not get its standard input") }
+                    if let obstacle { return giveUp(obstacle) }
                     guard .now + pause < retriesEnd else { return giveUp("no retry is due within --wait") }
                     jobs.prepareNextRun()
                 case .declined(let reason):
@@ -54,10 +55,13 @@ extension RunCommand {
         } catch let error as RedlockError where error.code == .heldByAnother && !once.isRerun {
             let status = try await redlock.jobStatus(of: options.resource)
             let isDone = status?.lastSuccess?.run == request.run.name
-            guard isDone || status?.running?.run == request.run.name else {
+            // The caller of a named run may depend on its result, as a service does on its migration.
+            let isLeftToOthers = once.timetable != nil && status?.running?.run == request.run.name
+            guard isDone || isLeftToOthers else {
+                let reason =
+                    request.timeUntilNextRun == .zero ? "the next run is due" : "the wait for the lock has ended"
                 log.warning(
-                    "giving up run '\(request.run.name.printable)': it is not done, and the wait for the lock has ended",
-                    event: "givesUp")
+                    "giving up run '\(request.run.name.printable)': it is not done, and \(reason)", event: "givesUp")
                 throw error
             }
             guard once.succeedsIfSkipped else { throw error }
@@ -66,14 +70,36 @@ extension RunCommand {
         }
     }
 
-    /// Whether an attempt may use up the standard input. A retry would then find nothing to do, and succeed. Schedulers give their
-    /// jobs /dev/null, or a pipe that is empty and closed.
-    private static var hasInput: Bool {
-        var file = stat()
-        guard unsafe fstat(0, &file) == 0, file.st_mode & S_IFMT != S_IFCHR else { return false }
-        var entry = pollfd(fd: 0, events: Int16(POLLIN), revents: 0)
-        _ = unsafe poll(&entry, 1, 0)
-        return entry.revents != POLLHUP
+    /// Waits for the lock, and begins an attempt if one is due. A scheduled run stops waiting when the next one is due, because that has a
+    /// process of its own. Without an explicit wait, a named run waits for as long as another process is seen to work on it.
+    @MainThread
+    private static func begin(
+        _ request: inout JobRequest, within wait: Duration, once: OnceOptions, options: RunOptions, redlock: Redlock,
+        log: EventLog
+    ) async throws -> RunStart<Lease> {
+        var wait = min(wait, request.timeUntilNextRun ?? wait)
+        var reported: JobStatus.Attempt?
+        while true {
+            do {
+                return try await redlock.beginRun(
+                    &request, kind: .exclusive, until: redlock.deadline(after: max(wait, shortestWait)))
+            } catch let error as RedlockError where error.code == .heldByAnother && once.awaitsOtherAttempts {
+                if let running = try await redlock.jobStatus(of: options.resource)?.running,
+                    running.run == request.run.name
+                {
+                    if running != reported {
+                        log.warning("waiting for '\(options.resource)': \(running)", event: "waiting")
+                    }
+                    reported = running
+                    wait = options.wait
+                } else if wait > shortestWait {
+                    // The holder may have yet to store its attempt.
+                    wait = shortestWait
+                } else {
+                    throw error
+                }
+            }
+        }
     }
 
     /// Says why no attempt begins. Throws if none is left.

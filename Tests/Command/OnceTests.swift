@@ -102,23 +102,55 @@ struct OnceTests {
             saying: "T18:00Z UTC0")
     }
 
-    @Test("A running job blocks other runs and manual starts, and --once-ok exits with 0 only for the same run")
+    @Test("A running job blocks other runs and manual starts, and a named run that is under way is not done")
     func oneAtATime() async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = try cluster.start("exec $RUN --once v1 r -- sh -c 'echo begins; read x'")
         await job.skip(to: "begins")
-        for (options, code) in [("", 75), ("--every 1d --once-ok", 75), ("--once v1", 75), ("--once v1 --once-ok", 0)] {
+        for (options, code) in [("", 75), ("--every 1d --once-ok", 75), ("--once v1", 75), ("--once v1 --once-ok", 75)]
+        {
             try await cluster.expect("$RUN -n \(options) r -- false", exits: Int32(code))
         }
         job.write("end")
         await job.expect(exit: 0)
     }
 
-    @Test("A job that waits for the lock for longer than its period still runs")
+    @Test("--once-ok exits with 0 while a scheduled run is under way elsewhere")
+    func scheduledElsewhere() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect("$RUN --every 366d r -- $RUN -n --every 366d --once-ok r -- false")
+    }
+
+    @Test(
+        "By default, a named run waits for as long as it is under way elsewhere",
+        .slowInCI("it outlasts the default wait"))
+    func migration() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let first = try cluster.start("exec $RUN --once v1 r -- sh -c 'echo begins; read x'")
+        await first.skip(to: "begins")
+        let second = try cluster.start("exec $RUN --once v1 --once-ok r -- false")
+        await second.skip(to: "waiting for 'r': run v1, attempt 1")
+        first.write("end")
+        for replica in [first, second] { await replica.expect(exit: 0) }
+    }
+
+    @Test("A scheduled start stops waiting when the next run is due")
     func superseded() async throws {
         let cluster = try await startCluster(nodes: 1)
-        cluster.onAll("SET", "r", "another client", "PX", "3000")
-        try await cluster.expect("$RUN --every 1s r -- echo runs", saying: "runs")
+        cluster.takeAway("r")
+        try await cluster.expect("$RUN --every 1s --wait forever r -- true", exits: 75, saying: "the next run is due")
+    }
+
+    @Test(
+        "A run is retried in the same process only if its output is a log",
+        arguments: [(">out", 1), ("> >(cat)", 1), (">out 2>&1", 0), (">/dev/null", 0), (">out --attempts 2", 0)])
+    func output(redirection: String, code: Int32) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let folder = try TemporaryFolder()
+        let job = "$RUN \(redirection) --every 366d --retry-delay 1ms r -- sh -c '[ $REDLOCK_ATTEMPT = 2 ]' </dev/null"
+        let lines = try await cluster.expect("cd \(folder.path); \(job)", exits: code)
+        #expect(lines.joined().contains("would append") == (code != 0))
+        withExtendedLifetime(folder) {}
     }
 
     @Test("A named run has no limit of attempts unless one is set, and --rerun goes beyond that")

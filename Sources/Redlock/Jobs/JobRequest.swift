@@ -1,4 +1,5 @@
 internal import RedlockCore
+internal import RedlockIO
 package import RedlockJobs
 
 /// The checked arguments of `once`, of `runOnSchedule`, or of the command.
@@ -48,6 +49,12 @@ package struct JobRequest: Sendable {
 
     /// Whether this process was started for the run, or followed the schedule when the run became due.
     var isResponsible: Bool { (rules.scheduledSince ?? .min) <= (rules.run.times?.last ?? .max) }
+
+    /// The time until the next run supersedes this one, by the machine's clock; nil for a named run or a rerun.
+    package var timeUntilNextRun: Duration? {
+        guard let next = rules.run.times?.next, !rules.isRerun else { return nil }
+        return .milliseconds(max(next - WallClock.microseconds / 1_000, 0))
+    }
 
     /// The pause before the next attempt; nil if none is left, or the next run is due first.
     package func pause(after failure: RunAttempt, at now: Int64) -> Duration? {

@@ -112,4 +112,15 @@ struct OnceTests {
         await #expect(throws: CancellationError.self) { try await task.value }
         #expect(try await redlock.once("job", run: ScheduledRun("1")) { _ in true } == true)
     }
+
+    @Test("`once` throws, and does not return nil, while another process is still at the same run")
+    func underWay() async throws {
+        let other = try Redlock(nodes: nodes)
+        try await redlock.once("job", run: "v1") { _ in
+            let second = Task.detached { try await other.once("job", run: "v1") { _ in true } }
+            let error = await #expect(throws: RedlockError.self) { try await second.value }
+            #expect(error?.code == .heldByAnother)
+        }
+        await other.shutdown()
+    }
 }
