@@ -10,6 +10,7 @@ struct Descendants {
         fileprivate let id: pid_t
         fileprivate let parent: pid_t
         fileprivate let group: pid_t
+        fileprivate let session: pid_t
         fileprivate let name: Substring
         /// Whether the process is a zombie.
         let hasEnded: Bool
@@ -21,14 +22,15 @@ struct Descendants {
             guard let stat = Folder.text(of: "/proc/\(process)/stat"), let start = stat.firstIndex(of: "("),
                 let end = stat.lastIndex(of: ")")
             else { return nil }
-            // From the second field of proc_pid_stat(5) on: 3 is the state, 4 the parent, 5 the group, 20 the number of threads.
+            // From the second field of proc_pid_stat(5) on: 3 is the state, 4 the parent, 5 the group, 6 the session, 20 the number of threads.
             let fields = stat[end...].split(separator: " ")
             guard fields.count > 18, let id = pid_t(stat.prefix { $0 != " " }), let parent = pid_t(fields[2]),
-                let group = pid_t(fields[3])
+                let group = pid_t(fields[3]), let session = pid_t(fields[4])
             else { return nil }
             self.id = id
             self.parent = parent
             self.group = group
+            self.session = session
             name = stat[start..<end].dropFirst()
             hasEnded = fields[1] == "Z" && fields[18] == "1"
             isStopped = fields[1] == "T"
@@ -37,6 +39,11 @@ struct Descendants {
 
     /// The children that this program had before COMMAND, from a shell that became this program by `exec`.
     private let inheritedChildren = Set(Self.all().filter { $0.parent == getpid() }.map(\.id))
+
+    /// Without it, no descendant counts as a daemon.
+    var pipe: InheritedPipe?
+    /// The processes that have had their SIGTERM. Many programs take a second one as an order to drop their work.
+    private var terminated: Set<pid_t> = []
 
     /// All processes; none if this program has no child, because that is quick to find out.
     private static func all() -> [Member] {
@@ -60,12 +67,49 @@ struct Descendants {
     /// fork and end during the search cannot hide the rest.
     func anyRemain(of command: ChildProcess) -> Bool { command.hasGroup || !members().isEmpty }
 
-    /// Signals the command's group, and the descendants outside of it. A nested `redlock` passes the signal on by itself.
+    /// Whether all that remain have left the session and closed the pipe, as gpg-agent and ssh's control master do.
+    func areDaemons(of command: ChildProcess) -> Bool {
+        guard !command.hasGroup, pipe?.isAtEnd == true else { return false }
+        let session = Member("self")?.session
+        return members().allSatisfy { $0.session != session }
+    }
+
+    /// The descendants whose parents have ended, as arguments of kill(2). Without /proc, the group stands for them.
+    private func orphans(of command: ChildProcess) -> [pid_t] {
+        Member("self") == nil ? [-command.id] : members { _ in true }.map(\.id)
+    }
+
+    /// Passes a signal on after the command has ended.
+    mutating func signalOrphans(_ number: Int32, of command: ChildProcess) {
+        for orphan in orphans(of: command) { signal(number, toOrphan: orphan) }
+    }
+
+    /// Sends SIGTERM to each orphan that has had none. An orphan stops its own children, or leaves them as orphans for the next call.
+    mutating func terminateOrphans(of command: ChildProcess) {
+        for orphan in orphans(of: command) where !terminated.contains(orphan) { signal(SIGTERM, toOrphan: orphan) }
+    }
+
+    private mutating func signal(_ number: Int32, toOrphan orphan: pid_t) {
+        kill(orphan, number)
+        guard number == SIGTERM else { return }
+        // A stopped process does not handle SIGTERM before it continues.
+        kill(orphan, SIGCONT)
+        terminated.insert(orphan)
+    }
+
+    /// Signals the command's group, and the descendants outside of it.
     ///
     /// - Throws: `notPermitted` if a process runs as a user whom this one may not signal.
-    func signal(_ number: Int32, of command: ChildProcess) throws(ChildProcess.SignalFailure) {
+    mutating func signal(_ number: Int32, of command: ChildProcess) throws(ChildProcess.SignalFailure) {
+        // A nested `redlock` stops and continues all of its descendants by itself, and passes SIGTERM on to its children.
         let name = Member("self")?.name
-        let others = members { $0.name == name && number != SIGKILL }.filter { $0.group != command.id && !$0.hasEnded }
+        var recipients = members { $0.name == name && ![SIGTERM, SIGKILL].contains(number) }
+        if number == SIGTERM {
+            terminated.formUnion(recipients.map(\.id))
+            let nested = recipients.filter { $0.name == name }.map(\.id)
+            recipients.removeAll { nested.contains($0.parent) }
+        }
+        let others = recipients.filter { $0.group != command.id && !$0.hasEnded }
         let spared = others.filter { kill($0.id, number) != 0 && errno == EPERM }
         do { try command.signalGroup(number) } catch  where error == .gone {} catch { throw error }
         if !spared.isEmpty, number == SIGKILL { throw .notPermitted }

@@ -172,15 +172,13 @@ extension EventLog {
         warning("waiting for '\(resource)': \(Self.withOptionNames(reason))", event: "waiting")
     }
 
-    /// - Parameter suggestsReleaseAtExit: Whether to name the option with which the program would not wait.
-    func waitingForDescendants(_ members: [Descendants.Member], suggestsReleaseAtExit: Bool) {
+    /// Prints a wait for processes, with their names.
+    func waiting(_ text: String, members: [Descendants.Member], advice: String?) {
         let names = members.filter { !$0.hasEnded }.map { "\($0)" + ($0.isStopped ? " stopped" : "") }.joined(
             separator: ", "
         ).excerpt(120)
         warning(
-            "the command has ended; waiting for its descendants"
-                + (names.isEmpty ? "" : ": \(names)")
-                + (suggestsReleaseAtExit ? ". The lock is held until then, unless you use --release-at-exit" : ""),
+            text + (names.isEmpty ? "" : ": \(names)") + (advice.map { ". \($0)" } ?? ""),
             event: "waitingForDescendants")
     }
 

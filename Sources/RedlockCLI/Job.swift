@@ -3,6 +3,10 @@ import RedlockHost
 import RedlockPlatform
 
 /// The command and its ``Descendants``. It is started once, gets signals, and is waited for.
+///
+/// A program with workers stops them in its own order, so *while the lock is healthy, a signal goes only to the command*, as under tini and
+/// Docker. When the command has ended, its orphans take its place, and each gets one SIGTERM if a stop was requested. Only the end of the lock
+/// stops all descendants at once.
 @MainThread
 final class Job {
     struct StartError: Error, CustomStringConvertible {
@@ -26,13 +30,15 @@ final class Job {
         /// Whether the grace period lasts beyond the lock.
         let mayOutlastLock: Bool
         let descendantPolicy: DescendantPolicy
+        /// Whether SIGTERM goes to all descendants, and other signals to the whole group.
+        let signalsAll: Bool
         /// Whether the exit code 0 means that the work is complete, even after a signal.
         let trustsExitCode: Bool
     }
 
-    /// What becomes of the command's descendants when the command has ended.
+    /// What becomes of the command's descendants when the command has ended by itself.
     enum DescendantPolicy: Sendable {
-        /// They work on, under the lock.
+        /// They work on, under the lock. Daemons are left running after a success, and get SIGTERM after a failure.
         case awaited
         /// They get SIGTERM, and SIGKILL after the grace period.
         case ended
@@ -93,8 +99,8 @@ final class Job {
     /// The interval at which the command's group is checked after the command itself has ended. Nothing reports the
     /// end of the group's other members.
     private static let groupInterval = Duration.milliseconds(20)
-    /// How long the rest of the group may run before a line says so.
-    private static let descendantsNoticeDelay = Duration.seconds(3)
+    /// How long a stop or the rest of the group may take before a line says so.
+    private static let noticeDelay = Duration.seconds(3)
     /// For how long SIGKILL is repeated.
     private static let killTimeout = Duration.milliseconds(500)
     /// If the command ends within this time after a signal, it counts as ended by the signal.
@@ -107,7 +113,7 @@ final class Job {
     private let settings: Settings
     private let log: EventLog
     private let terminal: ControllingTerminal
-    private let descendants = Descendants()
+    private var descendants = Descendants()
     private var state = State.waiting
     private var validity: () -> Duration = { .zero }
     private var termination: Termination?
@@ -121,6 +127,8 @@ final class Job {
     private var isStopWanted = false
     /// The signals that came from a key. A later `kill` changes nothing, because a wrapper may pass the same key on.
     private var keySignals: Set<Int32> = []
+    /// Whether the command has ended because it was asked to.
+    private var hasEndedOnRequest = false
     private var failedAfter: Duration?
     /// A signal that came before the command was started.
     private(set) var signalBeforeStart: ReceivedSignal?
@@ -148,6 +156,7 @@ final class Job {
     func hasFailed(within time: Duration) -> Bool { failedAfter.map { $0 < time } ?? false }
 
     var isAskedToEnd: Bool { interruptions[SIGTERM] != nil || interruptions[SIGINT] != nil }
+    private var isStopping: Bool { isAskedToEnd || hasEndedOnRequest }
     var hasStarted: Bool { if case .waiting = state { false } else { true } }
     var isOver: Bool { if case .over = state { true } else { false } }
 }
@@ -195,6 +204,8 @@ extension Job {
         conditions.deathSignal = SIGKILL
         // Orphans stay descendants of this program.
         cprocess_adopt_orphans()
+        descendants.pipe = InheritedPipe()
+        defer { descendants.pipe?.closeWriteEnd() }
         do throws(ChildProcess.SpawnError) {
             let child = try ChildProcess(settings.command, conditions: conditions)
             state = .running(child)
@@ -219,9 +230,12 @@ extension Job {
         log.commandEnded(exitCode: code)
 
         let end = CommandEnd(exitCode: code, time: .now, key: key)
-        if shouldTerminateDescendants(after: end) { terminateDescendants(of: child) }
-        if settings.descendantPolicy == .ended { killTime = killTime ?? end.time + settings.grace }
-        if settings.descendantPolicy != .left || termination != nil { await waitForDescendants(of: child) }
+        hasEndedOnRequest = wasCausedByUser(end) || wasCaused(end, by: SIGHUP)
+        if settings.descendantPolicy == .ended, !isStopping, termination == nil {
+            terminateDescendants(of: child)
+            killTime = end.time + settings.grace
+        }
+        await waitForDescendants(of: child, hasFailed: code != 0)
 
         // Signals that came during the wait count for the outcome too.
         MainLoop.shared.takePendingSignals()
@@ -241,14 +255,6 @@ extension Job {
         case .unknown: ExitCode.system
         case .stopped: preconditionFailure("a stopped command has not ended")
         }
-    }
-
-    private func shouldTerminateDescendants(after end: CommandEnd) -> Bool {
-        let areSignalledAlready = termination != nil || wasCaused(end, by: SIGTERM)
-        guard !areSignalledAlready else { return false }
-        // A shell starts its background processes with INT and QUIT ignored, so only a TERM ends them.
-        let isInterrupted = wasCausedByUser(end) || interruptions[SIGINT] != nil
-        return settings.descendantPolicy == .awaited ? isInterrupted : settings.descendantPolicy == .ended
     }
 
     private func wasCausedByUser(_ end: CommandEnd) -> Bool {
@@ -284,9 +290,7 @@ extension Job {
     func endBecauseLost(_ loss: String) {
         // If this program was paused, the work may have ended by itself meanwhile.
         pollCommand()
-        guard let child = leader, termination == nil else { return }
-        let needsLock = runningChild != nil || (settings.descendantPolicy != .left && descendants.anyRemain(of: child))
-        guard needsLock else { return }
+        guard let child = leader, termination == nil, needsLock else { return }
         let now = ContinuousClock.now
         termination = Termination(start: now)
         killTime = killTime ?? now + settings.grace
@@ -303,9 +307,8 @@ extension Job {
     /// Asks the command to end for a hand-over, as a SIGTERM to this program does. It takes its time: the lock is renewed meanwhile.
     func stepDown() {
         guard let child = leader, interruptions[SIGTERM] == nil, termination == nil else { return }
-        interruptions[SIGTERM] = .now
         log.warning("a hand-over was requested; the lock is released when the command has ended", event: "stepsDown")
-        terminateDescendants(of: child)
+        pass(ReceivedSignal(number: SIGTERM, isFromTerminal: false, sender: getpid()), to: child)
     }
 
     private func signalAfterLoss(_ number: Int32, to child: ChildProcess, loss: String) {
@@ -329,28 +332,59 @@ extension Job {
         for number in [SIGTERM, SIGCONT] { try? descendants.signal(number, of: child) }
     }
 
-    /// Waits until the group is empty, or until it has been killed after the loss of the lock. With `--forever` it always
-    /// waits, because the next run must not start beside it.
-    private func waitForDescendants(of child: ChildProcess) async {
-        var nextCheck = ContinuousClock.now + Self.descendantsNoticeDelay
-        var isReported = false
-        while descendants.anyRemain(of: child) {
+    /// Whether the command runs, or descendants that the lock covers.
+    private var needsLock: Bool {
+        guard case .ended(let child, let status) = state else { return runningChild != nil }
+        guard descendants.anyRemain(of: child) else { return false }
+        guard termination == nil, !isStopping else { return true }
+        return switch settings.descendantPolicy {
+        case .awaited: status != .exited(0) || !descendants.areDaemons(of: child)
+        case .ended: true
+        case .left: false
+        }
+    }
+
+    /// Waits until no descendant needs the lock, or until they have been killed after its loss. With `--forever` it always
+    /// waits, because the next run must not start beside them.
+    private func waitForDescendants(of child: ChildProcess, hasFailed: Bool) async {
+        var noticeTime: ContinuousClock.Instant? = .now + Self.noticeDelay
+        var areAbandoned = false
+        while needsLock {
+            // What looks like daemons may be the workers of a parent that has crashed.
+            areAbandoned = areAbandoned || hasFailed && descendants.areDaemons(of: child)
+            let terminatesOrphans = isStopping || areAbandoned
+            if terminatesOrphans { descendants.terminateOrphans(of: child) }
             if let killTime, killTime <= .now {
                 killDescendants(of: child)
                 // A process may have forked just before the signal, so that is repeated. One that hangs in the kernel never ends.
                 if settings.descendantPolicy != .ended, killTime + Self.killTimeout <= .now { return }
             }
-            if nextCheck <= .now {
-                if !isReported {
-                    log.waitingForDescendants(descendants.members(), suggestsReleaseAtExit: killTime == nil)
-                }
-                nextCheck = .now + Self.descendantsNoticeDelay
-                isReported = true
+            if let time = noticeTime, time <= .now {
+                noticeTime = nil
+                log.waiting(
+                    "the command has ended; waiting for its descendants", members: descendants.members(), advice: advice
+                )
             }
-            // Without the group, each check reads all of /proc.
-            let interval = Self.groupInterval * (child.hasGroup ? 1 : 10)
-            let nextDeadline = max(killTime ?? nextCheck, ContinuousClock.now + Self.groupInterval)
+            // These checks read all of /proc.
+            let isCostly = !child.hasGroup || terminatesOrphans && noticeTime == nil
+            let interval = Self.groupInterval * (isCostly ? 10 : 1)
+            let nextDeadline = max(killTime ?? .now + interval, ContinuousClock.now + Self.groupInterval)
             await MainThread.sleep(until: min(.now + interval, nextDeadline))
+        }
+    }
+
+    /// The option with which the present wait might not be needed.
+    private var advice: String? {
+        guard killTime == nil else { return nil }
+        guard isStopping else { return "The lock is held until then, unless you use --release-at-exit" }
+        return settings.signalsAll ? nil : "If a script does not pass the signal on to its children, use --signal-all"
+    }
+
+    private func reportIfStopIsSlow() {
+        MainThread.start { [self] in
+            await MainThread.sleep(until: .now + Self.noticeDelay)
+            guard runningChild != nil else { return }
+            log.waiting("waiting for the command to stop", members: descendants.members(), advice: advice)
         }
     }
 
@@ -397,24 +431,43 @@ extension Job {
             interruptions[signal.number] = .now
             return true
         case .running(let child), .ended(let child, _):
-            // After the end of the command, no exit code shows whether another signal has killed a worker.
-            let mayInterrupt =
-                runningChild == nil ? signal.number != SIGWINCH : Self.terminationSignals.contains(signal.number)
-            if mayInterrupt { interruptions[signal.number] = .now }
-            if runningChild == nil, [SIGINT, SIGQUIT].contains(signal.number) { terminateDescendants(of: child) }
-            if signal.isKey { keySignals.insert(signal.number) }
-            do throws(ChildProcess.SignalFailure) {
-                // A terminal or a reload signals one group, and a service manager that ends a service signals all of its processes.
-                try signal.number == SIGTERM ? descendants.signal(SIGTERM, of: child) : child.signalGroup(signal.number)
-                // A stopped command handles the signal only after it continues.
-                if Self.terminationSignals.contains(signal.number) { try child.signalGroup(SIGCONT) }
-            } catch .notPermitted where signal.number != SIGWINCH {
-                log.warning(
-                    "signal \(signal.number) was not passed on: the command (process \(child.id)) runs as another user, and "
-                        + "redlock may not signal it",
-                    event: "signalNotForwarded")
-            } catch {}
+            pass(signal, to: child)
             return true
+        }
+    }
+
+    private func pass(_ signal: ReceivedSignal, to child: ChildProcess) {
+        let number = signal.number
+        if number == SIGTERM, interruptions[SIGTERM] == nil { reportIfStopIsSlow() }
+        // After the end of the command, no exit code shows whether another signal has killed a worker.
+        let mayInterrupt = runningChild == nil ? number != SIGWINCH : Self.terminationSignals.contains(number)
+        if mayInterrupt { interruptions[number] = .now }
+        // A shell starts its background processes with QUIT ignored, so only a TERM ends them.
+        if runningChild == nil, number == SIGQUIT { hasEndedOnRequest = true }
+        if signal.isKey { keySignals.insert(number) }
+        do throws(ChildProcess.SignalFailure) {
+            try deliver(signal, to: child)
+            // A stopped command handles the signal only after it continues.
+            if Self.terminationSignals.contains(number) { try child.signalGroup(SIGCONT) }
+        } catch .notPermitted where number != SIGWINCH {
+            log.warning(
+                "signal \(number) was not passed on: the command (process \(child.id)) runs as another user, and "
+                    + "redlock may not signal it",
+                event: "signalNotForwarded")
+        } catch {}
+    }
+
+    private func deliver(_ signal: ReceivedSignal, to child: ChildProcess) throws(ChildProcess.SignalFailure) {
+        // Without this program, the terminal and its shell would signal the command's whole group.
+        let isForGroup = signal.isFromTerminal || signal.isKey || signal.number == SIGHUP && terminal.hasHungUp
+        if settings.signalsAll, signal.number == SIGTERM {
+            try descendants.signal(SIGTERM, of: child)
+        } else if settings.signalsAll || isForGroup {
+            try child.signalGroup(signal.number)
+        } else if runningChild == nil {
+            descendants.signalOrphans(signal.number, of: child)
+        } else if kill(child.id, signal.number) != 0, errno == EPERM {
+            throw .notPermitted
         }
     }
 

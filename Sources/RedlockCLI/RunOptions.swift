@@ -55,6 +55,7 @@ struct RunOptions: Sendable {
             Option(
                 "grace", value: .text("TIME"),
                 help: "time from SIGTERM to SIGKILL after a loss (a tenth of the ttl, or of a shorter --max-hold)"),
+            Option("signal-all", help: "pass signals on to the descendants of COMMAND too"),
             Option("release-at-exit", help: "release when COMMAND ends, though its descendants run on"),
             Option("trust-exit-code", help: "exit code 0 is a success even after SIGTERM"),
             ClientOptions.holder,
@@ -106,7 +107,7 @@ struct RunOptions: Sendable {
         job = Job.Settings(
             command: command, grace: grace, mayOutlastLock: grace > margin,
             descendantPolicy: isForever ? .ended : arguments.has("release-at-exit") ? .left : .awaited,
-            trustsExitCode: arguments.has("trust-exit-code"))
+            signalsAll: arguments.has("signal-all"), trustsExitCode: arguments.has("trust-exit-code"))
         nodes = try NodeOptions.urls(arguments)
     }
 

@@ -123,7 +123,7 @@ struct DescendantTests {
         try await eventually("it ends") { hasEnded(process) }
     }
 
-    @Test("--forever kills the rest of the group before the next start, and at its own end")
+    @Test("--forever kills the rest of the group before the next start")
     func forever() async throws {
         let cluster = try await startCluster(nodes: 1)
         let service = try cluster.start(
@@ -134,7 +134,7 @@ struct DescendantTests {
         let second = try await worker(of: service)
         #expect(hasEnded(first))
         service.process.signal(SIGTERM)
-        try await eventually("the worker ends") { hasEnded(second) }
+        kill(second, SIGKILL)
         await service.expect(exit: 128 + SIGTERM)
     }
 
@@ -202,5 +202,63 @@ struct DescendantTests {
         cluster.onAll("DEL", "r")
         try await eventually("the worker is gone", within: .seconds(30)) { kill(worker, 0) != 0 }
         await run.expect(exit: 76)
+    }
+
+    @Test(
+        "After a requested stop, an orphan gets one SIGTERM, its child gets none, and both take their time",
+        arguments: ["", "--forever --grace 1ms", "--release-at-exit"])
+    func orphan(options: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let folder = try TemporaryFolder()
+        try folder.write(
+            """
+            exec 3<&0
+            trap 'count=$((count + 1))' TERM
+            sh -c 'echo begins; read x; echo finished' <&3 &
+            until wait; do :; done
+            echo "signals: $count."
+            """, to: "server")
+        let program = try cluster.start("exec $RUN \(options) r -- sh -c 'sh \(folder.path)/server; exit'")
+        await program.skip(to: "begins")
+        program.process.signal(SIGTERM)
+        await program.skip(to: "waiting for its descendants")
+        #expect(cluster.hasKey("r"))
+        await program.expect(exit: 128 + SIGTERM, ["finished", "signals: 1."])
+        withExtendedLifetime(folder) {}
+    }
+
+    /// Closes all descriptors of a bash script but the standard streams.
+    private static let closing = #"for n in {3..255}; do eval "exec $n>&-"; done;"#
+
+    @Test("A daemon outlives a command that succeeds, and is stopped after one that fails", arguments: [Int32(0), 1])
+    func detached(code: Int32) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try cluster.start(
+            "exec $RUN r -- bash -c '\(Self.closing) setsid sleep 600 &>/dev/null & echo worker $!; exit \(code)'")
+        let daemon = try await worker(of: program)
+        defer { if !hasEnded(daemon) { kill(daemon, SIGKILL) } }
+        await program.expect(exit: code)
+        #expect(hasEnded(daemon) == (code != 0))
+        #expect(!cluster.hasKey("r"))
+    }
+
+    @Test(
+        "Background work that keeps the descriptor or the session keeps the lock",
+        arguments: ["setsid", "\(closing) set -m;"])
+    func halfDetached(prefix: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try cluster.start("exec $RUN r -- bash -c '\(prefix) sleep 60 &>/dev/null & echo worker $!'")
+        let worker = try await worker(of: program)
+        await program.skip(to: "The lock is held until then")
+        kill(worker, SIGKILL)
+        await program.expect(exit: 0)
+    }
+
+    @Test("The loss of an outer lock sends SIGTERM to the workers of an inner command too")
+    func nestedLoss() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let script = #"trap : TERM; sh -c "redis-cli -u $REDLOCK_NODES DEL a; exec sleep 60"; echo "status $?""#
+        try await cluster.expect(
+            "$RUN --ttl 3s --grace 30s a -- $RUN b -- bash -c '\(script)'", exits: 76, saying: "status 143")
     }
 }

@@ -13,13 +13,13 @@ struct SignalTests {
     /// fork and exec a shell's child ignores signals that the shell traps.
     private static let background = "sh -c 'echo $$; exec sleep 600' &"
 
-    @Test("A signal reaches the command and its whole group", arguments: [SIGTERM, SIGHUP, SIGUSR1])
+    @Test("With --signal-all, a signal reaches the whole group", arguments: [SIGTERM, SIGHUP, SIGUSR1])
     func signals(_ signal: Int32) async throws {
         let cluster = try await startCluster(nodes: 3)
         let nodes = cluster.urls.flatMap { ["--node", $0] }
         let script = "trap 'exit 9' USR1; \(Self.background) wait"
         let program = try Conversation(
-            CLI.words(["run"]) + nodes + ["r", "--", "sh", "-c", script])
+            CLI.words(["run"]) + nodes + ["--signal-all", "r", "--", "sh", "-c", script])
         let background = try #require(await program.readLine().flatMap { Int32($0) })
         program.process.signal(signal)
         let outcome = await program.finish()
@@ -185,5 +185,30 @@ struct SignalTests {
         let outcome = await program.finish()
         #expect(outcome.status == .exited(0))
         #expect(outcome.lines.contains("it runs"))
+    }
+
+    @Test(
+        "A signal goes only to the command, so that its worker can finish",
+        arguments: [SIGTERM, SIGHUP, SIGINT, SIGUSR1])
+    func onlyCommand(_ signal: Int32) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let worker = #"env --default-signal sh -c "echo begins; read x; echo finished" <&3 &"#
+        let program = try cluster.start(
+            #"exec $RUN r -- sh -c 'exec 3<&0; trap "echo told" \#(signal); \#(worker) wait; wait'"#)
+        await program.skip(to: "begins")
+        program.process.signal(signal)
+        await program.skip(to: "told")
+        await program.expect(exit: 0, ["finished"])
+    }
+
+    @Test("A slow stop names the processes and --signal-all, with which the script's trap runs")
+    func scriptWithTrap() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let script = #"r -- bash -c 'trap "exit 3" TERM; sh -c "kill $PPID; exec cat"'"#
+        let slow = try cluster.start("exec $RUN \(script)")
+        await slow.skip(to: "(cat). If a script does not pass the signal on to its children, use --signal-all")
+        await slow.expect(exit: 3)
+        let advised = try cluster.start("exec $RUN --signal-all \(script)")
+        try await eventually("it ends") { hasEnded(advised.process.id) }
     }
 }
