@@ -12,6 +12,8 @@ public struct JobStatus: Hashable, Sendable {
         public let run: String
         /// One more than the number of earlier failures of the run.
         public let number: Int
+        /// Whether the policy of its process allows no further attempt at the run.
+        public let isLastAllowed: Bool
         /// How its process names itself (`Redlock.Configuration.holder`); empty if it does not.
         public let holder: String
         /// When it began, as the time since 1970 by the clock of its process.
@@ -24,6 +26,8 @@ public struct JobStatus: Hashable, Sendable {
         public let exitCode: Int32?
     }
 
+    /// The attempt that began last; nil if all runs were skipped.
+    package let latest: Attempt?
     /// The attempt that runs now; nil if there is none.
     public let running: Attempt?
     /// The latest attempt, if it was cancelled or shut down and no other has begun since.
@@ -72,7 +76,7 @@ extension Redlock {
 
 extension JobStatus {
     fileprivate init(_ record: JobRecord) {
-        let latest = record.latest.map(Attempt.init)
+        latest = record.latest.map(Attempt.init)
         running = record.latest?.outcome == nil ? latest : nil
         interrupted = record.latest?.outcome == .interrupted ? latest : nil
         lastSuccess = record.lastSuccess.map(Attempt.init)
@@ -85,6 +89,7 @@ extension JobStatus.Attempt: CustomStringConvertible {
     fileprivate init(_ attempt: RunAttempt) {
         run = attempt.run.name
         number = attempt.number
+        isLastAllowed = attempt.isLastAllowed
         holder = attempt.holder.name
         startTime = .milliseconds(attempt.startedAt)
         duration = attempt.endedAt.map { .milliseconds(max($0 - attempt.startedAt, 0)) }

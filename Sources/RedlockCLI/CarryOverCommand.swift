@@ -35,7 +35,7 @@ enum CarryOverCommand {
             let named = arguments.operands
             for name in named { _ = try readOnlyClient.redlock.configuration.key(of: Resource(bytes: name)) }
             let found = try await readOnlyClient.search(
-                named.count == 1 ? named[0] : [], limit: limit, within: searchTime, findsOnlyLocks: false)
+                named.count == 1 ? named[0] : [], limit: limit, within: searchTime, for: .locksAndState)
             for line in found.failures { Console.complain("redlock admin carry-over: \(line)") }
             guard !found.isCut else {
                 return fail("the nodes have more than \(limit) keys; name one resource at a time")

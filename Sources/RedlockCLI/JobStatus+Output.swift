@@ -31,6 +31,20 @@ extension JobStatus? {
     }
 }
 
+extension JobStatus {
+    /// The last outcome, as the rest of a sentence that begins with the job's name.
+    var summary: String {
+        guard let latest else { return "is not running; it skipped run \(lastSkipped ?? "")" }
+        return switch latest {
+        case running: "is running: \(latest)"
+        case interrupted: "is not running; it was interrupted: \(latest)"
+        case lastFailure:
+            "is not running; it failed\(latest.isLastAllowed ? ", and no attempt is left" : ""): \(latest)"
+        default: "is not running; it succeeded: \(latest)"
+        }
+    }
+}
+
 extension JobStatus.Attempt {
     /// The time since its end, by this machine's clock.
     var age: Duration { .microseconds(WallClock.microseconds) - startTime - (duration ?? .zero) }
@@ -39,6 +53,7 @@ extension JobStatus.Attempt {
         var object = JSONObject()
         object.add("run", value: run)
         object.add("attempt", value: number)
+        object.add("last_allowed", value: isLastAllowed)
         object.add("holder", value: holder)
         object.add("started_unix", value: Int(startTime.components.seconds))
         object.add("duration_us", value: duration?.microseconds)

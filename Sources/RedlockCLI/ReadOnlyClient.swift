@@ -13,6 +13,9 @@ struct ReadOnlyClient {
 
     private static let timeoutLimits: ClosedRange<Duration> = .milliseconds(10) ... .seconds(60)
 
+    /// The time for a search of all nodes, in multiples of `--timeout`.
+    private static let timeoutsPerSearch = 10
+
     let redlock: Redlock
     let nodes: NodeLists
     private let keySpaces: [KeySpace]
@@ -46,14 +49,17 @@ struct ReadOnlyClient {
         }
     }
 
+    var searchTime: Duration { redlock.configuration.nodeTimeout * Self.timeoutsPerSearch }
+
     /// Finds the names of locks that begin with the prefix.
-    func search(_ prefix: [UInt8], limit: Int, within time: Duration, findsOnlyLocks: Bool = true) async throws
+    func search(_ prefix: [UInt8], limit: Int, within time: Duration, for selection: KeySearch.Selection = .locks)
+        async throws
         -> KeySearch.Report
     {
         var search = KeySearch(
             keySpaces, prefix: prefix, limit: limit,
             stepTimeout: Nanoseconds(redlock.configuration.nodeTimeout), timeLimit: Nanoseconds(time))
-        search.findsOnlyLocks = findsOnlyLocks
+        search.selection = selection
         return try await search.run(on: nodes.addresses)
     }
 

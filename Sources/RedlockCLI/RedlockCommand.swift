@@ -8,7 +8,7 @@ package enum RedlockCommand {
         subcommands: everyday + [admin.asSubcommand("admin", beside: everyday), URLHelp.subcommand])
 
     private static let everyday = [
-        RunCommand.subcommand, StatusCommand.subcommand, StatusCommand.list, BreakCommand.subcommand,
+        RunCommand.subcommand, StatusCommand.subcommand, ListCommand.subcommand, BreakCommand.subcommand,
         HandOverCommand.subcommand, DoctorCommand.subcommand, InitCommand.subcommand, TicketCommands.acquire,
         TicketCommands.extend, TicketCommands.release,
     ]

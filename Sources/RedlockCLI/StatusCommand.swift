@@ -23,20 +23,7 @@ enum StatusCommand {
             """,
         run: { try await run($0) })
 
-    static let list = Subcommand(
-        "list", operands: "[PREFIX]", summary: "lists the locks that are held, by a search of all keys",
-        options: [Option("json", help: "print a JSON object for each lock")] + ReadOnlyClient.options,
-        notes: """
-            It leaves out the keys of other libraries; `redlock status` shows those.
-            exit: 0 done, 64 wrong arguments, 69 the list may be incomplete
-            """,
-        run: { try await list($0) })
-
     private static let intervalLimits: ClosedRange<Duration> = .milliseconds(100) ... .seconds(3_600)
-    /// The time for a search of all nodes, in multiples of `--timeout`.
-    private static let timeoutsPerSearch = 10
-    /// The most keys that `redlock list` reads.
-    private static let keysPerList = 100_000
 
     @MainThread
     private static func run(_ arguments: Arguments) async throws -> Int32 {
@@ -104,7 +91,7 @@ enum StatusCommand {
     private static func search(_ prefix: [UInt8], using readOnlyClient: ReadOnlyClient) async throws -> View {
         let limit = Redlock.resourcesPerStatus
         let found = try await readOnlyClient.search(
-            prefix, limit: limit, within: readOnlyClient.redlock.configuration.nodeTimeout * timeoutsPerSearch)
+            prefix, limit: limit, within: readOnlyClient.searchTime)
         let statuses = try await readOnlyClient.redlock.statuses(of: found.names.map { Resource(bytes: $0) })
         // A lock may have ended since it was found.
         var view = View(
@@ -140,39 +127,6 @@ enum StatusCommand {
             code = ExitCode.warnings
         }
         return code
-    }
-
-    @MainThread
-    private static func list(_ arguments: Arguments) async throws -> Int32 {
-        guard arguments.operands.count <= 1 else { throw UsageError("give at most one prefix") }
-        return try await ReadOnlyClient.using(arguments) { readOnlyClient in
-            let time = readOnlyClient.redlock.configuration.nodeTimeout * timeoutsPerSearch
-            let found = try await readOnlyClient.search(
-                arguments.operands.first ?? [], limit: keysPerList, within: time)
-            let names = found.names.map { Resource(bytes: $0) }.filter {
-                (try? readOnlyClient.redlock.configuration.key(of: $0)) != nil
-            }
-            var held: [LockStatus] = []
-            var unreadable: [LockStatus] = []
-            for start in stride(from: 0, to: names.count, by: Redlock.resourcesPerStatus) {
-                let page = Array(names[start...].prefix(Redlock.resourcesPerStatus))
-                let statuses = try await readOnlyClient.redlock.statuses(of: page)
-                held += statuses.filter { $0.state == .held && $0.owner?.isForeign == false }
-                unreadable += statuses.filter(\.isUnreadable).prefix(1)
-            }
-            for status in held { Console.say(arguments.has("json") ? status.json.text : status.description) }
-            for failure in found.failures { Console.complain("redlock list: \(failure)") }
-            if let status = unreadable.first {
-                let reason = status.nodes.compactMap(\.failure).failuresText
-                Console.complain(
-                    "redlock list: locks may be missing: cannot read '\(status.resource)'\(reason); give a prefix")
-                return ExitCode.unavailable
-            }
-            guard found.isCut || !readOnlyClient.findsAll(on: found.searched) else { return 0 }
-            Console.complain(
-                "redlock list: locks may be missing" + (found.isCut ? ": there are too many keys; give a prefix" : ""))
-            return ExitCode.unavailable
-        }
     }
 
     private static func print(_ view: View, asJSON: Bool) -> Int32 {
@@ -221,11 +175,6 @@ extension LockStatus {
         case .split, .reserved: ExitCode.split
         default: ExitCode.unavailable
         }
-    }
-
-    /// A value that is too long to be read is no lock.
-    fileprivate var isUnreadable: Bool {
-        state == .unclear && !nodes.contains { $0.failure?.detail.hasSuffix(NodeError.tooLong.text) == true }
     }
 
     /// What `--watch` compares: everything but the time.

@@ -117,7 +117,9 @@ package struct JobMachine: Sendable {
         case .begin(let number):
             if let times = request.run.times { skipped = record.skipRuns(before: times.last) }
             record.version += 2
-            let attempt = RunAttempt(run: request.run, number: number, holder: holder, startedAt: grantedAt)
+            let attempt = RunAttempt(
+                run: request.run, number: number, holder: holder, startedAt: grantedAt,
+                isLastAllowed: number >= request.attempts)
             store(attempt, then: .work(attempt))
         case .decline(let reason):
             if let times = request.run.times { moveSchedule(past: times, because: reason) }

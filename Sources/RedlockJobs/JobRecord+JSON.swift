@@ -43,7 +43,7 @@ extension RunAttempt {
             "run": .string(run.name), "due": run.times.map { .number($0.last) },
             "next": run.times.map { .number($0.next) }, "attempt": JSON(number), "holder": .string(holder.name),
             "lease": .string(holder.lease), "started": .number(startedAt), "ended": endedAt.map(JSON.number),
-            "outcome": outcome?.json,
+            "outcome": outcome?.json, "last_allowed": .bool(isLastAllowed),
         ])
     }
 
@@ -54,7 +54,8 @@ extension RunAttempt {
         let times = json.count("due").flatMap { due in json.count("next").map { DueTimes(last: due, next: $0) } }
         self.init(
             run: Run(name: name, times: times), number: Int(number), holder: Holder(name: holder, lease: lease),
-            startedAt: startedAt, outcome: json["outcome"].map(Outcome.init), endedAt: json.count("ended"))
+            startedAt: startedAt, outcome: json["outcome"].map(Outcome.init), endedAt: json.count("ended"),
+            isLastAllowed: json["last_allowed"] == .bool(true))
     }
 }
 

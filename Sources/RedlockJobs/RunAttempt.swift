@@ -31,6 +31,8 @@ package struct RunAttempt: Hashable, Sendable {
     package var outcome: Outcome?
     /// Nil while it runs, and if its process has not recorded its end.
     package var endedAt: Int64?
+    /// Whether the run has no attempt left if this one fails. It is only for reports: each process decides by its own policy.
+    package var isLastAllowed = false
 
     /// The holder of a job's lock.
     package struct Holder: Hashable, Sendable {

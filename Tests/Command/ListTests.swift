@@ -9,13 +9,13 @@ import Testing
 
 @Suite("redlock list", .throttled(.servers))
 struct ListTests {
-    @Test("list shows the locks that are held, and nothing else")
+    @Test("list shows the locks that are held and the jobs, and nothing else")
     func list() async throws {
         let cluster = try await startCluster(nodes: 1)
         cluster.onAll("SET", "cache", "value")
         let lines = try await cluster.expect(
             "$RUN --once 1 done -- true; $RUN --fencing a -- $RUN -s b -- $R list $LOOK")
-        #expect(lines.map { $0.prefix(11) } == ["'a' is held", "'b' is held"])
+        #expect(lines.map { $0.prefix(11) } == ["'a' is held", "'b' is held", "'done' is n"])
     }
 
     @Test("list fails if it cannot read a key")
@@ -51,4 +51,28 @@ struct ListTests {
         await redlock.shutdown()
     }
     #endif
+
+    @Test("list shows the last outcome of each job, and which one has used all its attempts")
+    func jobs() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect(
+            """
+            $RUN --once 1 a -- false; $RUN --once 2 a -- true; $RUN --once 1 b -- false; $RUN --once 1 --attempts 1 c -- false
+            $R list $LOOK && $R list $LOOK --json c
+            """,
+            saying: "'a' is not running; it succeeded: run 2", "'b' is not running; it failed: run 1",
+            "'c' is not running; it failed, and no attempt is left", #""last_allowed":true"#)
+    }
+
+    @Test("list reads only the beginning of each key that belongs to the application")
+    func sharedServer() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        cluster.onAll(
+            "EVAL", "for i = 1, 1500 do redis.call('SET', 'a' .. i, 'text'); redis.call('SADD', 'b' .. i, 1) end", "0")
+        try await cluster.expect(
+            """
+            $ACQUIRE report && $R list $LOOK &&
+            [ $(redis-cli -u $REDLOCK_NODES INFO stats | grep total_commands_processed | tr -dc 0-9) -lt 7000 ]
+            """, saying: "'report' is held")
+    }
 }

@@ -16,14 +16,26 @@ package struct KeySearch: Sendable {
     /// The approximate number of keys that a node reads in one step. It keeps the node busy for about a millisecond.
     private static let keysPerStep = 1_000
 
+    /// The last byte that is read of a value. A lock is recognised by its beginning, and other values may have megabytes.
+    private static let lastByte = OwnerID.digits
+
     private let keySpaces: [KeySpace]
     private let keyPrefix: [UInt8]
     private let prefix: [UInt8]
     private let limit: Int
     private let stepTimeout: Nanoseconds
     private let timeLimit: Nanoseconds
-    /// Whether keys that are named like fencing counters or the records of jobs are left out, so that they do not use up the limit.
-    package var findsOnlyLocks = true
+    package var selection = Selection.locks
+
+    /// Which keys are returned. The others do not use up the limit.
+    package enum Selection: Sendable {
+        /// All keys that may be locks, also of other libraries.
+        case locks
+        /// Those, fencing counters, and all records of jobs.
+        case locksAndState
+        /// The locks of this library, and the current record of each job.
+        case ownLocksAndJobs
+    }
 
     /// - Parameters:
     ///   - keySpaces: One for each partition.
@@ -127,7 +139,7 @@ package struct KeySearch: Sendable {
                 while scan.cursor != nil, BootClock.nanoseconds < deadline {
                     connection.deadline = stepDeadline
                     switch scan.read(try Probe.ask([scan.question], connection: &connection)[0]) {
-                    case .success(let keys): add(keys, after: tag, to: &result)
+                    case .success(let keys): add(try withoutForeign(keys, on: &connection), after: tag, to: &result)
                     case .failure(let failure): result.failure = failure.reason
                     }
                 }
@@ -146,23 +158,46 @@ package struct KeySearch: Sendable {
         return result
     }
 
+    /// Drops the application's own keys from a page, if the selection leaves them out. A key that cannot be read stays.
+    private func withoutForeign(_ keys: [[UInt8]], on connection: inout BlockingConnection) throws(ProbeFailure)
+        -> [[UInt8]]
+    {
+        guard selection == .ownLocksAndJobs, !keys.isEmpty else { return keys }
+        let range = ["0", String(Self.lastByte)].words
+        let replies = try Probe.ask(keys.map { ["GETRANGE"].words + [$0] + range }, connection: &connection)
+        return zip(keys, replies).filter { !Self.isForeign($1) || RecordKey.lock(of: $0) != nil }.map(\.0)
+    }
+
+    private static func isForeign(_ reply: Reply) -> Bool {
+        switch reply {
+        case .text(let start): if case .other = StoredValue(Array(start.utf8)) { true } else { false }
+        case .error(let text): text.hasPrefix("WRONGTYPE")
+        default: false
+        }
+    }
+
     private func add(_ keys: [[UInt8]], after tag: [UInt8], to result: inout NodeResult) {
-        for key in keys where isLock(key, after: tag) {
+        for key in keys where isSelected(key, after: tag) {
             result.names.insert([UInt8](key.dropFirst(tag.count + keyPrefix.count)))
         }
         // All nodes keep the same first names, in whichever order they are found. One more shows the cut.
         if result.names.count > 2 * limit { result.names = Set(Self.sorted(result.names).prefix(limit + 1)) }
     }
 
-    private func isLock(_ key: [UInt8], after tag: [UInt8]) -> Bool {
+    private func isSelected(_ key: [UInt8], after tag: [UInt8]) -> Bool {
         func ends(with suffix: String) -> Bool { key.reversed().starts(with: suffix.utf8.reversed()) }
         let isCounter =
             (ends(with: Command.counterSuffix) && key.contains(UInt8(ascii: "}")))
             || ends(with: Command.lowWaterMarkKey)
-        let isState = isCounter || RecordKey.lock(of: key) != nil
+        let isLeftOut =
+            switch selection {
+            case .locks: isCounter || RecordKey.lock(of: key) != nil
+            case .locksAndState: false
+            case .ownLocksAndJobs: isCounter || RecordKey.isOfRun(key)
+            }
         let others = [NodeRecord.name, Partition.countKey] + Command.SideKey.allCases.map(\.suffix)
         let length = key.count - tag.count
         return key.starts(with: tag + prefix) && length > keyPrefix.count && length <= Limits.resourceBytes
-            && !(isState && findsOnlyLocks) && !others.contains(where: ends)
+            && !isLeftOut && !others.contains(where: ends)
     }
 }

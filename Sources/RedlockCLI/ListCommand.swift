@@ -1,0 +1,78 @@
+import Redlock
+import RedlockAdmin
+import RedlockCommandSupport
+import RedlockCore
+import RedlockJobs
+
+/// `redlock list`: finds the locks that are held, and the jobs that are not running.
+enum ListCommand {
+    static let subcommand = Subcommand(
+        "list", operands: "[PREFIX]", summary: "lists held locks, and the last outcome of each job",
+        options: [Option("json", help: "print a JSON object for each name")] + ReadOnlyClient.options,
+        notes: """
+            It searches all keys, and leaves out the locks of other libraries;
+            `redlock status` shows those.
+            exit: 0 done, 64 wrong arguments, 69 the list may be incomplete
+            """,
+        run: { try await run($0) })
+
+    /// The most locks and job records that are listed.
+    private static let limit = 100_000
+
+    @MainThread
+    private static func run(_ arguments: Arguments) async throws -> Int32 {
+        guard arguments.operands.count <= 1 else { throw UsageError("give at most one prefix") }
+        return try await ReadOnlyClient.using(arguments) { client in
+            let found = try await client.search(
+                arguments.operands.first ?? [], limit: limit, within: client.searchTime, for: .ownLocksAndJobs)
+            let unreadable = try await show(found.names, by: client.redlock, asJSON: arguments.has("json"))
+            for failure in found.failures { Console.complain("redlock list: \(failure)") }
+            let reason = unreadable ?? (found.isCut ? "there are too many keys" : nil)
+            guard reason != nil || !client.findsAll(on: found.searched) else { return 0 }
+            Console.complain("redlock list: locks may be missing" + (reason.map { ": \($0); give a prefix" } ?? ""))
+            return ExitCode.unavailable
+        }
+    }
+
+    /// Prints a line for each lock and job. Returns the first problem with reading one, if any.
+    private static func show(_ keys: [[UInt8]], by redlock: Redlock, asJSON: Bool) async throws -> String? {
+        let jobNames = Set(keys.compactMap(RecordKey.lock))
+        let names = Set(keys.map { RecordKey.lock(of: $0) ?? $0 }).sorted { $0.lexicographicallyPrecedes($1) }
+            .map { Resource(bytes: $0) }.filter { (try? redlock.configuration.key(of: $0)) != nil }
+        var problems: [String] = []
+        for start in stride(from: 0, to: names.count, by: Redlock.resourcesPerStatus) {
+            let page = Array(names[start...].prefix(Redlock.resourcesPerStatus))
+            // All at once, so that a node which hangs delays the page only once.
+            let jobs = page.map { name in
+                jobNames.contains(name.bytes) ? Task { try await redlock.jobStatus(of: name) } : nil
+            }
+            for (status, reading) in zip(try await redlock.statuses(of: page), jobs) {
+                var job: JobStatus?
+                do { job = try await reading?.value } catch { problems.append("\(error)") }
+                if status.isUnreadable {
+                    problems.append(
+                        "cannot read '\(status.resource)'\(status.nodes.compactMap(\.failure).failuresText)")
+                } else if let line = line(for: status, job: job, asJSON: asJSON) {
+                    Console.say(line)
+                }
+            }
+        }
+        return problems.first
+    }
+
+    private static func line(for status: LockStatus, job: JobStatus?, asJSON: Bool) -> String? {
+        let isHeld = status.state == .held && status.owner?.isForeign == false
+        guard isHeld || job != nil else { return nil }
+        guard asJSON else { return isHeld ? status.description : job.map { "'\(status.resource)' \($0.summary)" } }
+        var object = status.json
+        if job != nil { object.add("job", value: job.json) }
+        return object.text
+    }
+}
+
+extension LockStatus {
+    /// A value that is too long to be read is no lock.
+    fileprivate var isUnreadable: Bool {
+        state == .unclear && !nodes.contains { $0.failure?.detail.hasSuffix(NodeError.tooLong.text) == true }
+    }
+}
