@@ -430,7 +430,9 @@ extension Nodes {
             let awaitsReclaims = sessions[node].awaitsReclaims(at: context.now, policy: policy)
             let isStalled = sessions[node].isStalled && !awaitsReclaims
             let isFull = awaitsReclaims ? sessions[node].isFullForReclaims : sessions[node].isFull
-            if isFull || waitsForStalled && isStalled {
+            // An attempt would use up its time in the queue of a node that is being confirmed.
+            let isHeldUp = isStalled || sessions[node].hasQueued && !awaitsReclaims
+            if isFull || waitsForStalled && isHeldUp {
                 busy.insert(node)
             } else if !isStalled {
                 free.insert(node)
