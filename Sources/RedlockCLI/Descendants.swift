@@ -76,7 +76,7 @@ struct Descendants {
 
     /// The descendants whose parents have ended, as arguments of kill(2). Without /proc, the group stands for them.
     private func orphans(of command: ChildProcess) -> [pid_t] {
-        Member("self") == nil ? [-command.id] : members { _ in true }.map(\.id)
+        Member("self") == nil ? [-command.id] : members { _ in true }.filter { !$0.hasEnded }.map(\.id)
     }
 
     /// Passes a signal on after the command has ended.
@@ -85,8 +85,12 @@ struct Descendants {
     }
 
     /// Sends SIGTERM to each orphan that has had none. An orphan stops its own children, or leaves them as orphans for the next call.
-    mutating func terminateOrphans(of command: ChildProcess) {
-        for orphan in orphans(of: command) where !terminated.contains(orphan) { signal(SIGTERM, toOrphan: orphan) }
+    ///
+    /// - Returns: Whether there was such an orphan.
+    mutating func terminateOrphans(of command: ChildProcess) -> Bool {
+        let recipients = orphans(of: command).filter { !terminated.contains($0) }
+        for orphan in recipients { signal(SIGTERM, toOrphan: orphan) }
+        return !recipients.isEmpty
     }
 
     private mutating func signal(_ number: Int32, toOrphan orphan: pid_t) {

@@ -54,7 +54,7 @@ final class Job {
         let termination: Termination?
         /// A signal that may have cut the work short.
         let interruption: Int32?
-        /// Whether INT or QUIT ended the command: it died of the signal, or ended right after it.
+        /// Whether INT or QUIT ended the command: it died of the signal, exited with 0, or ended right after it.
         let wasEndedByUser: Bool
         /// Whether it ended after a loss, while the nodes still kept other clients out.
         var stoppedInTime = false
@@ -230,7 +230,7 @@ extension Job {
         log.commandEnded(exitCode: code)
 
         let end = CommandEnd(exitCode: code, time: .now, key: key)
-        hasEndedOnRequest = wasCausedByUser(end) || wasCaused(end, by: SIGHUP)
+        hasEndedOnRequest = wasCausedByUser(end) || status == .signalled(SIGHUP)
         if settings.descendantPolicy == .ended, !isStopping, termination == nil {
             terminateDescendants(of: child)
             killTime = end.time + settings.grace
@@ -261,10 +261,10 @@ extension Job {
         end.key != nil || wasCaused(end, by: SIGINT) || wasCaused(end, by: SIGQUIT)
     }
 
-    /// Whether this signal came, and the command died of it or did not outlive it by the reaction time.
+    /// Whether this signal came, and the command died of it, stopped gracefully, or did not outlive it by the reaction time.
     private func wasCaused(_ end: CommandEnd, by signal: Int32) -> Bool {
         guard let signalTime = interruptions[signal] else { return false }
-        return end.exitCode == ExitCode.signal(signal) || end.time - signalTime < Self.reactionTime
+        return [0, ExitCode.signal(signal)].contains(end.exitCode) || end.time - signalTime < Self.reactionTime
     }
 
     /// Whether a signal of this program, and no key, may have killed the command. Some commands turn TERM into INT.
@@ -353,7 +353,13 @@ extension Job {
             // What looks like daemons may be the workers of a parent that has crashed.
             areAbandoned = areAbandoned || hasFailed && descendants.areDaemons(of: child)
             let terminatesOrphans = isStopping || areAbandoned
-            if terminatesOrphans { descendants.terminateOrphans(of: child) }
+            if terminatesOrphans, descendants.terminateOrphans(of: child), !hasFailed {
+                // The exit code 0 says nothing about their work.
+                interruptions[SIGTERM] = .now
+                log.warning(
+                    "the command has stopped; sending SIGTERM to the processes that it has left",
+                    event: "orphansTerminated")
+            }
             if let killTime, killTime <= .now {
                 killDescendants(of: child)
                 // A process may have forked just before the signal, so that is repeated. One that hangs in the kernel never ends.
@@ -377,7 +383,9 @@ extension Job {
     private var advice: String? {
         guard killTime == nil else { return nil }
         guard isStopping else { return "The lock is held until then, unless you use --release-at-exit" }
-        return settings.signalsAll ? nil : "If a script does not pass the signal on to its children, use --signal-all"
+        return settings.signalsAll
+            ? nil
+            : "Workers may be finishing their tasks. Use --signal-all only if a shell script holds the signal back"
     }
 
     private func reportIfStopIsSlow() {
@@ -438,12 +446,12 @@ extension Job {
 
     private func pass(_ signal: ReceivedSignal, to child: ChildProcess) {
         let number = signal.number
-        if number == SIGTERM, interruptions[SIGTERM] == nil { reportIfStopIsSlow() }
+        if [SIGTERM, SIGINT].contains(number), !signal.isKey, !isAskedToEnd { reportIfStopIsSlow() }
         // After the end of the command, no exit code shows whether another signal has killed a worker.
         let mayInterrupt = runningChild == nil ? number != SIGWINCH : Self.terminationSignals.contains(number)
         if mayInterrupt { interruptions[number] = .now }
-        // A shell starts its background processes with QUIT ignored, so only a TERM ends them.
-        if runningChild == nil, number == SIGQUIT { hasEndedOnRequest = true }
+        // A shell starts its background processes with the keys ignored, so only a TERM ends them.
+        if runningChild == nil, signal.isKey { hasEndedOnRequest = true }
         if signal.isKey { keySignals.insert(number) }
         do throws(ChildProcess.SignalFailure) {
             try deliver(signal, to: child)

@@ -14,6 +14,7 @@ extension JobStatus? {
             job.interrupted.map { "interrupted:  \($0)" },
             "last success: \(job.lastSuccess?.description ?? "never")",
             "last failure: \(job.lastFailure?.description ?? "never")",
+            job.hasNoAttemptLeft ? "no attempt is left for that run; --rerun makes another" : nil,
             job.lastSkipped.map { "last skipped: run \($0)" },
         ]
         return lines.compactMap { $0 }
@@ -32,6 +33,8 @@ extension JobStatus? {
 }
 
 extension JobStatus {
+    fileprivate var hasNoAttemptLeft: Bool { latest == lastFailure && latest?.isLastAllowed == true }
+
     /// The last outcome, as the rest of a sentence that begins with the job's name.
     var summary: String {
         guard let latest else { return "is not running; it skipped run \(lastSkipped ?? "")" }
@@ -39,7 +42,7 @@ extension JobStatus {
         case running: "is running: \(latest)"
         case interrupted: "is not running; it was interrupted: \(latest)"
         case lastFailure:
-            "is not running; it failed\(latest.isLastAllowed ? ", and no attempt is left" : ""): \(latest)"
+            "is not running; it failed\(hasNoAttemptLeft ? ", and no attempt is left" : ""): \(latest)"
         default: "is not running; it succeeded: \(latest)"
         }
     }

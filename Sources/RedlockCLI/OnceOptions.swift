@@ -69,10 +69,12 @@ struct OnceOptions: Sendable {
 
     /// Why this process must not repeat the attempt that is about to begin; nil if it may.
     var obstacleToRetry: String? {
-        if StandardStreams.hasInput { return "a retry would not get its standard input" }
+        if StandardStreams.hasInput {
+            return "a retry would not get its standard input. If COMMAND reads none, add </dev/null"
+        }
         guard policy.attempts == nil, StandardStreams.outputMayBeData else { return nil }
         return
-            "a retry would append to the output of the failed attempt. Redirect inside COMMAND, or pass --attempts if the output is only a log"
+            "a retry would append to the output of the failed attempt. To retry, redirect any data inside COMMAND, and pass --attempts"
     }
 
     /// Says that this start is far from any due time, as when the scheduler has another time zone; nil if it is near one.

@@ -14,6 +14,9 @@ extension RunCommand {
     /// Even `--nonblock` waits this long, because the holder may be a process that only reads the job's record, or has yet to store
     /// which run it has.
     private static let shortestWait = Duration.seconds(1)
+    /// How often in one wait a named run looks whether it is under way elsewhere. One look may fall into an outage, or between two attempts.
+    private static let looksPerWait = 3
+    private static let pauseAfterLook = Duration.milliseconds(100)
 
     @MainThread
     static func runOnce(_ jobs: Jobs, once: OnceOptions, options: RunOptions, redlock: Redlock, log: EventLog)
@@ -71,33 +74,36 @@ extension RunCommand {
     }
 
     /// Waits for the lock, and begins an attempt if one is due. A scheduled run stops waiting when the next one is due, because that has a
-    /// process of its own. Without an explicit wait, a named run waits for as long as another process is seen to work on it.
+    /// process of its own. Without an explicit wait, the wait of a named run begins again whenever another process is seen to work on it.
     @MainThread
     private static func begin(
         _ request: inout JobRequest, within wait: Duration, once: OnceOptions, options: RunOptions, redlock: Redlock,
         log: EventLog
     ) async throws -> RunStart<Lease> {
-        var wait = min(wait, request.timeUntilNextRun ?? wait)
-        var reported: JobStatus.Attempt?
+        let isHeldByParent = HeldLocks.inherited.holder(of: options.keys, on: redlock.databases) != nil
+        guard once.awaitsOtherAttempts, !isHeldByParent else {
+            let wait = max(min(wait, request.timeUntilNextRun ?? wait), shortestWait)
+            return try await redlock.beginRun(&request, kind: .exclusive, until: redlock.deadline(after: wait))
+        }
+        var end = ContinuousClock.now + wait
+        var noticeTime: ContinuousClock.Instant? = end
         while true {
             do {
                 return try await redlock.beginRun(
-                    &request, kind: .exclusive, until: redlock.deadline(after: max(wait, shortestWait)))
-            } catch let error as RedlockError where error.code == .heldByAnother && once.awaitsOtherAttempts {
-                if let running = try await redlock.jobStatus(of: options.resource)?.running,
+                    &request, kind: .exclusive, until: redlock.deadline(after: wait / looksPerWait))
+            } catch let error as RedlockError where [.heldByAnother, .unavailable, .expired].contains(error.code) {
+                if let running = try? await redlock.jobStatus(of: options.resource)?.running,
                     running.run == request.run.name
                 {
-                    if running != reported {
+                    end = .now + wait
+                    if let time = noticeTime, time <= .now {
+                        noticeTime = nil
                         log.warning("waiting for '\(options.resource)': \(running)", event: "waiting")
                     }
-                    reported = running
-                    wait = options.wait
-                } else if wait > shortestWait {
-                    // The holder may have yet to store its attempt.
-                    wait = shortestWait
-                } else {
-                    throw error
                 }
+                guard .now < end else { throw error }
+                // Some refusals come at once.
+                await MainThread.sleep(until: .now + pauseAfterLook)
             }
         }
     }

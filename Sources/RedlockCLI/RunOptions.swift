@@ -104,6 +104,11 @@ struct RunOptions: Sendable {
             throw UsageError("--\(other) cannot be combined with several resources; name one")
         }
         once = try OnceOptions(arguments)
+        guard conflictExitCode != 0 || !arguments.has("once") else {
+            throw UsageError(
+                "--conflict-exit-code 0 cannot be combined with --once, whose exit code 0 means that the run is done; use another code"
+            )
+        }
         job = Job.Settings(
             command: command, grace: grace, mayOutlastLock: grace > margin,
             descendantPolicy: isForever ? .ended : arguments.has("release-at-exit") ? .left : .awaited,

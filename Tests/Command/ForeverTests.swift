@@ -70,4 +70,12 @@ struct ForeverTests {
         cluster.onAll("ACL", "DELUSER", "app")
         await service.expect(exit: 69, ["WRONGPASS"])
     }
+
+    @Test("--forever ends with a command that takes its time to stop after SIGQUIT, as nginx does")
+    func gracefulQuit() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = #"sh -c 'trap "sleep 1.1; exit 0" QUIT; kill -QUIT $PPID; while :; do sleep 0.1; done'"#
+        let service = try cluster.start("exec $RUN --forever r -- \(job)")
+        try await eventually("it ends") { hasEnded(service.process.id) }
+    }
 }

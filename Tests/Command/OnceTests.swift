@@ -80,6 +80,7 @@ struct OnceTests {
             (["--once", ""], "needs a name"), (["--every", "0s"], "from 1 second to 366 days"),
             (["--every", "15m+"], "is not a period"), (["--every", "15m+15m"], "less than the period"),
             (["--once", "2026-12-01", "--every", "1d"], "give either --once or --every"),
+            (["--once", "a", "-E", "0"], "means that the run is done"),
             (["--once-ok"], "needs --once"), (["--once-for", "1d"], "needs --once"),
             (["--once-for", "0s", "--once", "2026-12-01"], "it must be from 1s"),
             (["--once", "2026-12-01", "--at-least", "1m"], "--at-least cannot be combined with a job"),
@@ -189,7 +190,7 @@ struct OnceTests {
     func givenUp() async throws {
         let cluster = try await startCluster(nodes: 1)
         cluster.onAll("SET", "r", "another client", "EX", "3600")
-        try await cluster.expect("$RUN -n -E 0 --once v1 r -- true", saying: "giving up run 'v1'")
+        try await cluster.expect("$RUN -n -E 0 --every 366d r -- true", saying: "giving up run")
     }
 
     @Test("The exit code 0 after SIGTERM completes a run only with --trust-exit-code")
@@ -310,5 +311,12 @@ struct OnceTests {
         cluster.onAll("CONFIG", "SET", "maxmemory", "0")
         await job.expect(exit: 0)
         try await cluster.expect("$RUN --once v1 r -- false", exits: 77)
+    }
+
+    @Test("Even with --trust-exit-code, a run is not done if its orphan had to be stopped")
+    func stoppedOrphan() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = #"sh -c 'sleep 60 & trap "exit 0" TERM; kill $PPID; wait'"#
+        try await cluster.expect("$RUN --once v1 --trust-exit-code r -- \(job)", exits: 143, saying: "is not done")
     }
 }

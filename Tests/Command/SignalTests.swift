@@ -206,7 +206,7 @@ struct SignalTests {
         let cluster = try await startCluster(nodes: 1)
         let script = #"r -- bash -c 'trap "exit 3" TERM; sh -c "kill $PPID; exec cat"'"#
         let slow = try cluster.start("exec $RUN \(script)")
-        await slow.skip(to: "(cat). If a script does not pass the signal on to its children, use --signal-all")
+        await slow.skip(to: "(cat). Workers may be finishing their tasks. Use --signal-all")
         await slow.expect(exit: 3)
         let advised = try cluster.start("exec $RUN --signal-all \(script)")
         try await eventually("it ends") { hasEnded(advised.process.id) }

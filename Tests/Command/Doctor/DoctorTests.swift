@@ -241,7 +241,7 @@ extension DoctorTests {
     func samePermissions() {
         #expect(
             Set(Permission.all.map(\.rule))
-                == Set(Self.rules.filter { $0.hasPrefix("+") && $0 != "+config|get" && $0 != "+scan" }))
+                == Set(Self.rules.filter { $0.hasPrefix("+") && !["+config|get", "+scan", "+getrange"].contains($0) }))
 
     }
 

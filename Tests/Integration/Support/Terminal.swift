@@ -38,7 +38,8 @@ final class Terminal: Sendable {
         self.main = main
         // A session leader that opens a terminal gets it as its controlling terminal.
         self.shell = try ChildProcess([
-            "sh", "-c", #"exec <"$1" >"$1" 2>&1; shift; exec "$@""#, "sh", path, shell, "-c", script,
+            "sh", "-c", #"exec <"$1" >"$1" 2>&1; shift; exec env --default-signal "$@""#, "sh", path, shell, "-c",
+            script,
         ])
     }
 
