@@ -58,7 +58,7 @@ final class Policy: Sendable {
         max(parameters.connectTimeout, parameters.slowDials.nodes.contains(node) ? parameters.slowDials.timeout : .zero)
     }
 
-    /// After this much silence, a new connection that answers replaces the open one: 1 s by default. SQL servers and etcd answer a new
+    /// After this much silence, a new connection that answers replaces the open one: 1 s by default. MySQL and etcd answer a new
     /// connection while a slow commit blocks the open one, so they get the whole patience.
     func silenceBeforeReplacement(of node: Int) -> Nanoseconds {
         max(parameters.nodeTimeout * 2, probeInterval, parameters.unpipelined.contains(node) ? patience : .zero)

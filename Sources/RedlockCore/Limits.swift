@@ -52,9 +52,6 @@ package enum Limits {
     /// The limit of a node that is overloaded, in commands.
     static let lowestInFlightLimit = 4
 
-    /// The round trips that a dial may need: two to ask a Sentinel, and two for the handshake with the primary.
-    static let roundTripsPerDial: Int64 = 4
-
     /// How long an attempt may wait for capacity at the nodes although its request has less time to wait, in node timeouts.
     package static let timeoutsInBacklog: Int64 = 4
 

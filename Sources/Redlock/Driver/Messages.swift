@@ -43,7 +43,8 @@ extension Refusal {
         }
     }
 
-    static let overload = "this process sends more requests than the nodes can answer in time; limit its concurrency"
+    static let overload =
+        "the nodes answer too slowly for this process's rate of requests; check their latency, or limit its concurrency"
 
     /// More about a vote that this request did not get itself.
     func detail(of vote: Vote) -> String {

@@ -10,7 +10,7 @@ struct CommandsInFlight: Sendable {
     /// How many of those are not releases.
     private var lateVotes = 0
     private var lastAnswerAt = Instant(nanoseconds: 0)
-    /// How long the last answer took, also if it came on an earlier connection.
+    /// How long the last answer took.
     private(set) var lastDelay = Nanoseconds.zero
     private(set) var limit: InFlightLimit
 
@@ -88,6 +88,7 @@ struct CommandsInFlight: Sendable {
     mutating func removeAll() -> [PendingCommand] {
         timedOut = 0
         lateVotes = 0
+        lastDelay = .zero
         isStalled = false
         limit.reset()
         return all.removeAll()

@@ -35,12 +35,6 @@ struct NodeSession: Sendable {
         dialer.isReady && context.now < inFlight.silentSince + context.policy.patience
     }
 
-    /// A dial takes several round trips, so a server that is known to be slow gets more than the connect timeout. Others do not, because a
-    /// dial that hangs uses up a holder's time to reclaim.
-    func dialTimeout(_ policy: Policy) -> Nanoseconds {
-        max(policy.dialTimeout(of: trust.node), min(inFlight.lastDelay * Limits.roundTripsPerDial, policy.patience * 2))
-    }
-
     /// From when the node is expected to grant. That is never for a node which has been away for longer than a reconnect takes.
     func grantsFrom(for workload: Workload, at context: borrowing Context) -> Instant {
         let trustedFrom = trust.grantsCountFrom(for: workload, at: context)
@@ -76,7 +70,7 @@ extension NodeSession {
     enum Submission: Hashable, Sendable {
         /// Send it now.
         case send
-        /// It is sent when the connection is ready and confirmed, and fails if the dial does.
+        /// It is sent when the connection is ready and confirmed.
         case queued
         /// It is sent when the stall has ended, and is late until then.
         case queuedBehindStall

@@ -216,7 +216,9 @@ extension Nodes {
 extension Nodes {
     private mutating func beginConfirmation(_ node: Int, into batch: inout Batch) {
         let connection = newConnection()
-        let timeout = sessions[node].dialTimeout(batch.policy)
+        // On a busy server, the handshake waits in the same queue as the commands.
+        let timeout = max(
+            batch.policy.dialTimeout(of: node), min(sessions[node].inFlight.lastDelay, batch.policy.patience) * 2)
         sessions[node].trust.confirmation.beginDial(connection, at: batch.now, timeout: timeout)
         batch.directives.append(.beginConfirmation(node: node, connection))
     }
@@ -420,7 +422,7 @@ extension Nodes {
     /// Whether an attempt or a renewal may begin: a quorum is below its in-flight limits, or waiting would not help.
     /// So a slow minority does not set the pace, and an outage is reported at once.
     ///
-    /// - Parameter waitsForStalled: Whether to wait for stalled nodes too. Otherwise one stall would fail a whole backlog.
+    /// - Parameter waitsForStalled: Whether to wait for stalled and unconfirmed nodes too. Otherwise one stall would fail a whole backlog.
     func hasCapacity(at context: borrowing Context, waitsForStalled: Bool) -> Bool {
         let policy = context.policy
         if !waitsForStalled, !sessions.indices.contains(where: { sessions[$0].isFull }) { return true }
@@ -458,7 +460,8 @@ extension Nodes {
 
     mutating func connect(_ node: Int, into batch: inout Batch) {
         let connection = newConnection()
-        let timeout = sessions[node].dialTimeout(batch.policy)
+        // A slow server gets no more time. It may have been replaced, and a dial that hangs uses up the holders' time to reclaim.
+        let timeout = batch.policy.dialTimeout(of: node)
         guard sessions[node].dialer.beginDial(connection, timeout: timeout, at: batch.context) else { return }
         batch.directives.append(.connect(node: node, connection))
     }

@@ -133,18 +133,4 @@ struct PatienceTests {
             #expect(script.answers(id)?.map(\.isSuccess) == [outlastsPatience])
         }
     }
-
-    @Test(
-        "A dial to a slow server gets four times its last delay, within limits",
-        arguments: [(10, 1_000), (280, 1_120), (900, 1_200)])
-    func slowRedial(delay: Int64, timeout: Int64) {
-        let policy = Policy(Parameters(nodes: 1))
-        var context = Context(now: Instant(nanoseconds: 0), policy: policy)
-        var session = NodeSession()
-        session.inFlight.append(PendingCommand(Command(asking: .clock), at: context))
-        context.now = context.now + .milliseconds(delay)
-        _ = session.takeAnswered(at: context)
-        _ = session.inFlight.removeAll()
-        #expect(session.dialTimeout(policy) == .milliseconds(timeout))
-    }
 }
