@@ -24,7 +24,7 @@ extension FaultSchedule {
     /// Whether the schedule needs something that only a preloaded library can do.
     var needsClockShim: Bool {
         let kinds: [Fault.Kind] = [
-            .nodeClockJump, .nodeClockRate, .nodeClockStrobe, .clientClockJump, .fsyncStall, .nodePowerLoss,
+            .skewNode, .driftNode, .strobe, .skewClient, .slowDisk, .powerOff,
         ]
         return options.nodeRates.contains { $0 != 0 } || options.clientRates.contains { $0 != 0 }
             || options.wallSkew > 0 || faults.contains { kinds.contains($0.kind) }

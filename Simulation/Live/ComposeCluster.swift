@@ -7,9 +7,9 @@ package import RedlockSimulation
 package struct ComposeCluster: Sendable {
     /// Faults that a container cannot have. Its clock is the machine's, and its disk is out of reach.
     static let impossible: Set<Fault.Kind> = [
-        .nodeDeposed, .nodeClockJump, .nodeClockRate, .nodeClockStrobe, .fsyncStall, .nodePowerLoss, .nodeFailover,
-        .nodeReplica, .nodeSlowFailover, .nodeWipe,
-        .nodeSettings, .clientClockJump,
+        .switchover, .skewNode, .driftNode, .strobe, .slowDisk, .powerOff, .promote,
+        .demote, .failover, .restartWithoutData,
+        .persist, .skewClient,
     ]
 
     private static let redisPort = "6379"

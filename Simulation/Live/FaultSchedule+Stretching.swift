@@ -58,14 +58,14 @@ extension FaultSchedule {
         if options.lock == .adapter, script.contains(where: { [.extend, .cancel].contains($0.action) }) {
             return "an adapter only acquires and releases; remove the steps that extend or cancel"
         }
-        if options.load?.interval != nil, faults.contains(where: { $0.awaitsHolder && $0.kind == .clientCrash }) {
+        if options.load?.interval != nil, faults.contains(where: { $0.awaitsHolder && $0.kind == .killClient }) {
             return "with a rate, real clients must know in advance which of them is killed; give its number"
         }
         if let fault = faults.first(where: { $0.obstacle != nil }) {
             return "\"\(fault.sentence)\" cannot be run for real: \(fault.obstacle!)"
         }
         let stopped = faults.filter(\.kind.stopsNode).flatMap(\.nodes)
-        for node in faults.filter({ $0.kind == .nodeSlowFailover }).flatMap(\.nodes)
+        for node in faults.filter({ $0.kind == .failover }).flatMap(\.nodes)
         where stopped.count(where: { $0 == node }) > 1 {
             return "a real node has one replica: it can fail over only once, and cannot also be killed or restarted"
         }
@@ -91,18 +91,18 @@ extension FaultSchedule {
 }
 
 extension Fault {
-    var needsReplica: Bool { [.nodeFailover, .nodeReplica, .nodeSlowFailover].contains(kind) }
+    var needsReplica: Bool { [.promote, .demote, .failover].contains(kind) }
 
     /// Why the fault cannot be applied to real processes; nil if it can.
     fileprivate var obstacle: String? {
         switch kind {
-        case .clientStop, .clientClockRate: "the boot clock cannot be changed for one process"
-        case .nodeDeposed: "the proxies of a real run end the connections of an old primary"
-        case .dialsFail: "the proxies of a real run treat new and open connections alike"
-        case .clientBreak: "the history of a real run does not say who deleted a key"
-        case .nodeHandshake: "a real server's INFO cannot be falsified"
-        case .nodeRestore: "a process cannot be restored from a snapshot"
-        case .nodeMemory where amount < 1_000:
+        case .freeze, .driftClient: "the boot clock cannot be changed for one process"
+        case .switchover: "the proxies of a real run end the connections of an old primary"
+        case .blockDials: "the proxies of a real run treat new and open connections alike"
+        case .breakLock: "the history of a real run does not say who deleted a key"
+        case .garbleInfo: "a real server's INFO cannot be falsified"
+        case .restore: "a process cannot be restored from a snapshot"
+        case .evict where amount < 1_000:
             "a real server is out of memory for all commands or for none"
         default: nil
         }

@@ -18,7 +18,7 @@ extension LiveRun {
     /// its TTL.
     func drainKeys() {
         let setBack = schedule.faults.reduce(Int64(0)) {
-            $1.kind == .nodeClockJump ? $0 + max(0, -$1.amount) : $0
+            $1.kind == .skewNode ? $0 + max(0, -$1.amount) : $0
         }
         let life = max(options.ttl, LiveKeys.longestReservation(options))
         let limit = MachineClock.now() + life + life / 5 + min(setBack, 4 * options.ttl) + 2_000_000_000

@@ -18,7 +18,7 @@ extension LiveRun {
         for (index, fault) in schedule.faults.enumerated() {
             actions.append(Action(at: fault.at) { $0.begin(index) })
             if fault.duration > 0 { actions.append(Action(at: fault.end) { $0.end(index) }) }
-            if fault.kind == .nodeClockStrobe {
+            if fault.kind == .strobe {
                 // To and fro, eight times, as in the simulated run.
                 for count in 1..<8 {
                     let amount = count % 2 == 0 ? fault.amount : -fault.amount
@@ -110,61 +110,61 @@ extension LiveRun {
 
     private func begin(_ fault: Fault, node: Int) throws {
         switch fault.kind {
-        case .nodeKill:
+        case .killNode:
             nodes[node].kill(losingPower: false)
             trace(node, text: "killed")
-        case .nodeRestart: nodes[node].shutDown()
-        case .nodeWipe:
+        case .restart: nodes[node].shutDown()
+        case .restartWithoutData:
             recordKeyLoss(of: node, isSeen: true)
             recordCounterLoss(of: node)
             nodes[node].wipe()
         // Until the end of the fault, the proxies lead to the dead primary.
-        case .nodeSlowFailover: nodes[node].failOver(promoting: false)
-        case .nodePowerLoss:
+        case .failover: nodes[node].failOver(promoting: false)
+        case .powerOff:
             // Clients must not notice the loss of power: the proxy holds back the end of the connections.
             for client in clients { client.proxy.block(node) }
             nodes[node].kill(losingPower: true)
             trace(node, text: "without power")
-        case .nodePause: nodes[node].pause()
-        case .nodeSlow: for client in clients { client.proxy.change(node) { $0.service += fault.amount } }
-        case .fsyncStall: nodes[node].stallSync(by: fault.amount)
-        case .nodeErrors: nodes[node].beginErrors(fault.text)
-        case .nodeClockJump, .nodeClockStrobe: jump(node, by: fault.amount)
-        case .nodeClockRate: setRate(of: node, to: fault.amount)
-        case .nodeFlush:
+        case .pauseNode: nodes[node].pause()
+        case .slow: for client in clients { client.proxy.change(node) { $0.service += fault.amount } }
+        case .slowDisk: nodes[node].stallSync(by: fault.amount)
+        case .fail: nodes[node].beginErrors(fault.text)
+        case .skewNode, .strobe: jump(node, by: fault.amount)
+        case .driftNode: setRate(of: node, to: fault.amount)
+        case .flush:
             recordKeyLoss(of: node, isSeen: options.store(ofNode: node) == .redis)
             recordCounterLoss(of: node)
             nodes[node].flush()
-        case .nodeEvict:
+        case .delete:
             recordKeyLoss(of: node, isSeen: false)
             recordCounterLoss(of: node)
             nodes[node].evict()
-        case .nodeFailover, .nodeReplica:
+        case .promote, .demote:
             recordKeyLoss(of: node, isSeen: true)
             recordCounterLoss(of: node)
-            nodes[node].failOver(promoting: fault.kind == .nodeFailover)
+            nodes[node].failOver(promoting: fault.kind == .promote)
             routeClients(to: node)
             trace(node, text: "a replica took its place")
-        case .nodeSettings:
+        case .persist:
             nodes[node].setPersistence(SimulationOptions.Persistence(rawValue: fault.text) ?? .none)
             trace(node, text: "keeps keys as \(fault.text) does")
-        case .nodeInfoDenied: nodes[node].setInfoDenied(true)
-        case .nodeMemory:
+        case .hideInfo: nodes[node].setInfoDenied(true)
+        case .evict:
             let policy = Fault.EvictionPolicy(rawValue: fault.text) ?? .noEviction
             if policy != .noEviction { recordKeyLoss(of: node, isSeen: false) }
             if policy.evictsCounters { recordCounterLoss(of: node) }
             nodes[node].beginShortage(policy)
-        case .scriptFlush: nodes[node].flushScripts()
-        case .nodeBadCounter: nodes[node].raiseCounters(to: fault.amount, resources: options.resources)
-        case .nodeForgetCounters: nodes[node].forgetCounters(olderThan: fault.amount)
+        case .flushScripts: nodes[node].flushScripts()
+        case .setCounters: nodes[node].raiseCounters(to: fault.amount, resources: options.resources)
+        case .forgetCounters: nodes[node].forgetCounters(olderThan: fault.amount)
         default: break
         }
     }
 
     private func end(_ fault: Fault, node: Int) throws {
         switch fault.kind {
-        case .nodeKill, .nodePowerLoss, .nodeRestart, .nodeWipe:
-            let losesPower = fault.kind == .nodePowerLoss
+        case .killNode, .powerOff, .restart, .restartWithoutData:
+            let losesPower = fault.kind == .powerOff
             // Before the server is up. From its first answer on, other clients can get the keys that it lost.
             try nodes[node].restart { away in
                 trace(node, text: "up")
@@ -175,22 +175,22 @@ extension LiveRun {
                 }
             }
             if losesPower { for client in clients { client.proxy.unblock(node) } }
-        case .nodePause: nodes[node].resume()
-        case .nodeSlow: for client in clients { client.proxy.change(node) { $0.service -= fault.amount } }
-        case .fsyncStall: nodes[node].stallSync(by: -fault.amount)
-        case .nodeErrors: nodes[node].endErrors(fault.text)
-        case .nodeBadCounter: correctCounters(on: node, after: fault)
-        case .nodeReplica, .nodeSlowFailover:
+        case .pauseNode: nodes[node].resume()
+        case .slow: for client in clients { client.proxy.change(node) { $0.service -= fault.amount } }
+        case .slowDisk: nodes[node].stallSync(by: -fault.amount)
+        case .fail: nodes[node].endErrors(fault.text)
+        case .setCounters: correctCounters(on: node, after: fault)
+        case .demote, .failover:
             recordKeyLoss(of: node, isSeen: true)
             recordCounterLoss(of: node)
             nodes[node].promote()
             routeClients(to: node)
             history.add(LiveRecord(.promoted(node), at: MachineClock.now()))
             trace(node, text: "promoted")
-        case .nodeSettings: nodes[node].setPersistence(options.persistence)
-        case .nodeInfoDenied: nodes[node].setInfoDenied(false)
-        case .nodeMemory: nodes[node].endShortage(Fault.EvictionPolicy(rawValue: fault.text) ?? .noEviction)
-        case .nodeClockRate:
+        case .persist: nodes[node].setPersistence(options.persistence)
+        case .hideInfo: nodes[node].setInfoDenied(false)
+        case .evict: nodes[node].endShortage(Fault.EvictionPolicy(rawValue: fault.text) ?? .noEviction)
+        case .driftNode:
             let other = schedule.faults.inForce(fault.kind, on: node, at: fault.end)
             setRate(of: node, to: other?.amount ?? LiveNode.baseRate(of: node, options: options))
         default: break
@@ -239,10 +239,10 @@ extension LiveRun {
 
     private func begin(_ fault: Fault, client: Int) throws {
         switch fault.kind {
-        case .clientPause, .clientSuspend: clients[client].pause()
-        case .clientCrash: clients[client].kill()
-        case .clientShutdown: clients[client].beginShutdown()
-        case .clientClockJump:
+        case .pauseClient, .suspend: clients[client].pause()
+        case .killClient: clients[client].kill()
+        case .shutdown: clients[client].beginShutdown()
+        case .skewClient:
             clients[client].clock?.jump(by: fault.amount)
             history.add(
                 LiveRecord(
@@ -253,9 +253,9 @@ extension LiveRun {
 
     private func end(_ fault: Fault, client: Int) throws {
         switch fault.kind {
-        case .clientPause, .clientSuspend: clients[client].resume()
-        case .clientCrash where schedule.faults.inForce(.clientCrash, on: client, at: fault.end) != nil: break
-        case .clientCrash, .clientShutdown:
+        case .pauseClient, .suspend: clients[client].resume()
+        case .killClient where schedule.faults.inForce(.killClient, on: client, at: fault.end) != nil: break
+        case .killClient, .shutdown:
             clients[client].kill()
             try clients[client].start()
             beginWork(of: clients[client])
@@ -273,9 +273,9 @@ extension LiveRun {
 
     private func begin(_ fault: Fault, proxy: LinkProxy, node: Int) {
         switch fault.kind {
-        case .linkDelay: proxy.change(node) { $0.extraDelay += fault.amount }
-        case .linkLoss: proxy.change(node) { $0.loss += fault.amount }
-        case .linkReset: proxy.reset(node)
+        case .delay: proxy.change(node) { $0.extraDelay += fault.amount }
+        case .loss: proxy.change(node) { $0.loss += fault.amount }
+        case .reset: proxy.reset(node)
         case .partition: proxy.block(node, direction: fault.direction)
         default: break
         }
@@ -283,8 +283,8 @@ extension LiveRun {
 
     private func end(_ fault: Fault, proxy: LinkProxy, node: Int) {
         switch fault.kind {
-        case .linkDelay: proxy.change(node) { $0.extraDelay -= fault.amount }
-        case .linkLoss: proxy.change(node) { $0.loss -= fault.amount }
+        case .delay: proxy.change(node) { $0.extraDelay -= fault.amount }
+        case .loss: proxy.change(node) { $0.loss -= fault.amount }
         case .partition: proxy.unblock(node, direction: fault.direction)
         default: break
         }

@@ -134,7 +134,7 @@ extension LiveRun {
     /// Writes what the clients need of the schedule, and returns the path. Of the faults, only their own deaths change their requests.
     private func writeDescription() throws -> String {
         var needed = schedule
-        needed.faults.removeAll { $0.kind != .clientCrash }
+        needed.faults.removeAll { $0.kind != .killClient }
         let path = "\(folder)/run.sim"
         guard let file = unsafe fopen(path, "we"), unsafe fputs(needed.text, file) >= 0, unsafe fclose(file) == 0 else {
             throw LiveError("cannot write \(path): \(describeError(errno))")

@@ -55,7 +55,7 @@ extension NodeStore {
 extension FaultSchedule {
     /// Faults that only Redis servers of a live run can have.
     private static let needRedis: Set<Fault.Kind> = Set(Fault.Kind.allCases).filter {
-        $0.target == .node && ![.nodeKill, .nodePause, .nodeSlow].contains($0) || $0 == .clientClockJump
+        $0.target == .node && ![.killNode, .pauseNode, .slow].contains($0) || $0 == .skewClient
     }
 
     /// The schedule without the faults that other stores cannot have.

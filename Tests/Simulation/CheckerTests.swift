@@ -347,7 +347,7 @@ struct CheckerTests {
     }
 
     private func pause(of client: Int, for milliseconds: Int64 = 2_000) -> Fault {
-        Fault(.clientPause, at: HistoryStory.time(150), clients: [client], for: HistoryStory.time(milliseconds))
+        Fault(.pauseClient, at: HistoryStory.time(150), clients: [client], for: HistoryStory.time(milliseconds))
     }
 
     @Test("a restart excuses a second holder only after the quarantine, which begins when a client notices")

@@ -17,8 +17,8 @@ struct FidelityTests {
     func chaosDrawsAll() {
         let faults = Self.faults(.chaos)
         for kind in Fault.Kind.allCases
-        where ![.clientBreak, .nodeRestart, .nodeWipe, .nodeSlowFailover].contains(kind) {
-            #expect(faults.contains { $0.kind == kind }, "\(kind.rawValue)")
+        where ![.breakLock, .restart, .restartWithoutData, .failover].contains(kind) {
+            #expect(faults.contains { $0.kind == kind }, "\(kind)")
         }
         let texts = Set(faults.map(\.text))
         for policy in Fault.EvictionPolicy.allCases { #expect(texts.contains(policy.rawValue), "\(policy)") }
@@ -28,10 +28,10 @@ struct FidelityTests {
     @Test("tolerated schedules evict nothing, and stop no machine")
     func toleratedContract() {
         let faults = Self.faults(.tolerated)
-        #expect(!faults.contains { $0.kind == .clientStop || $0.kind == .nodeRestore })
-        let policies = Set(faults.filter { $0.kind == .nodeMemory }.map(\.text))
+        #expect(!faults.contains { $0.kind == .freeze || $0.kind == .restore })
+        let policies = Set(faults.filter { $0.kind == .evict }.map(\.text))
         #expect(policies == [Fault.EvictionPolicy.noEviction.rawValue])
-        #expect(faults.contains { $0.kind == .nodeHandshake })
+        #expect(faults.contains { $0.kind == .garbleInfo })
     }
 
     @Test(

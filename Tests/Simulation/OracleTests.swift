@@ -101,9 +101,9 @@ struct OracleTests {
         schedule.options.permits = 1
         schedule.options.uses = [use]
         schedule.endAt = 90 * Format.second
-        schedule.fault(.nodeWipe, at: 1_000, nodes: [4], for: 1_000)
+        schedule.fault(.restartWithoutData, at: 1_000, nodes: [4], for: 1_000)
         schedule.acquire(0, at: 47_000)
-        schedule.fault(.clientSuspend, at: 48_000, clients: [0], for: 35_000)
+        schedule.fault(.suspend, at: 48_000, clients: [0], for: 35_000)
         schedule.acquire(1, at: 80_000)
         let outcome = schedule.simulate()
         #expect(outcome.verdict == .violated && outcome.excusedGrants == 0)
@@ -116,7 +116,7 @@ struct OracleTests {
         schedule.options.nodes = 1
         schedule.options.scripted = true
         schedule.acquire(0, at: 100, autoRenew: true)
-        schedule.fault(.nodeWipe, at: 1_000, nodes: [0], for: 5_000)
+        schedule.fault(.restartWithoutData, at: 1_000, nodes: [0], for: 5_000)
         let outcome = schedule.simulate()
         #expect(outcome.verdict == .held && outcome.excusedGrants == 0 && outcome.losses == 0)
     }

@@ -48,7 +48,7 @@ struct ProgressTests {
         other.options.nodes += 1
         #expect(other.stepLimit > limit)
         other = schedule
-        other.faults = [Fault(.nodeKill, at: 0, nodes: [0], for: 1)]
+        other.faults = [Fault(.killNode, at: 0, nodes: [0], for: 1)]
         #expect(other.stepLimit == limit + FaultSchedule.stepsPerFault)
     }
 

@@ -29,7 +29,7 @@ struct ScheduleTests {
 
     @Test("every kind of fault has a verb, and each example of the help can be saved")
     func verbs() throws {
-        #expect(Set(FaultSyntax.all.flatMap(\.kinds.values) + [.nodeWipe]) == Set(Fault.Kind.allCases))
+        #expect(Set(FaultSyntax.all.flatMap(\.kinds.values) + [.restartWithoutData]) == Set(Fault.Kind.allCases))
         let schedule = try RunDescription(FaultSyntax.all.map { ("at", "1s " + $0.example) }).schedule()
         #expect(try RunDescription(text: schedule.text).schedule() == schedule)
     }
@@ -126,7 +126,7 @@ struct ScheduleTests {
     @Test("the simulated operator corrects a bad fencing counter only after it is unchanged for a TTL")
     func correction() {
         let (options, bad) = (SimulationOptions(), FaultSchedule.badCounters[0])
-        var fault = Fault(.nodeBadCounter, at: 0, nodes: [0]).with(amount: bad)
+        var fault = Fault(.setCounters, at: 0, nodes: [0]).with(amount: bad)
         func correction(of number: Int64, also others: [Fault] = []) -> Int64? {
             fault.correction(on: 0, of: [number, 7, 7, 8, 0], among: [fault] + others, options: options)
         }
@@ -135,6 +135,6 @@ struct ScheduleTests {
         fault.duration = options.ttl
         #expect(correction(of: bad) == 8 && correction(of: bad - 1) == 8)
         #expect(correction(of: Limits.fencingProposal + 2) == nil, "a client may be raising it")
-        #expect(correction(of: bad, also: [Fault(.nodeBadCounter, at: 1, nodes: [0])]) == nil)
+        #expect(correction(of: bad, also: [Fault(.setCounters, at: 1, nodes: [0])]) == nil)
     }
 }

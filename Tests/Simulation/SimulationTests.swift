@@ -20,7 +20,7 @@ struct SimulationTests {
         let events = [[0], [0, 1, 2]].map { nodes in
             var schedule = FaultSchedule(seed: 1)
             schedule.endAt = 100_000_000
-            schedule.faults = [Fault(.nodeClockStrobe, at: 0, nodes: nodes, for: 8_000_000)]
+            schedule.faults = [Fault(.strobe, at: 0, nodes: nodes, for: 8_000_000)]
             var simulation = Simulation(schedule)
             return simulation.run().events
         }

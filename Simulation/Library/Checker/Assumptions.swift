@@ -149,7 +149,7 @@ extension RunState {
     /// The last fault that can have taken data from the node, in parentheses.
     private func fault(behindLossOn node: Int, at moment: Int64) -> String {
         let fault = faults.last {
-            $0.at <= moment && ($0.kind == .clientBreak || $0.kind.takesData && $0.nodes.contains(node))
+            $0.at <= moment && ($0.kind == .breakLock || $0.kind.takesData && $0.nodes.contains(node))
         }
         return fault.map { " (at \(Format.seconds($0.at)): \($0.sentence))" } ?? ""
     }
@@ -226,11 +226,11 @@ extension RunState {
 
 extension Fault {
     /// Whether it is what any network does on a bad day: a delay of up to 100 ms, or up to 2 % of loss.
-    var isSlight: Bool { kind == .linkDelay && amount <= 100 * Format.millisecond || kind == .linkLoss && amount <= 20 }
+    var isSlight: Bool { kind == .delay && amount <= 100 * Format.millisecond || kind == .loss && amount <= 20 }
 
     /// TCP backs off while it loses messages, so such a fault can last about twice as long for a connection.
     func affects(_ client: Int, on node: Int, during span: ClosedRange<Int64>) -> Bool {
-        let backoff = [.partition, .linkLoss].contains(kind) ? duration : 0
+        let backoff = [.partition, .loss].contains(kind) ? duration : 0
         return span.overlaps(at...end + backoff) && (clients.isEmpty || clients.contains(client))
             && (nodes.isEmpty || nodes.contains(node))
     }
@@ -239,12 +239,12 @@ extension Fault {
     fileprivate func delay(between client: Int, and node: Int, during span: ClosedRange<Int64>) -> Int64 {
         guard affects(client, on: node, during: span) else { return 0 }
         return switch kind {
-        case .clientPause, .clientSuspend, .clientStop, .nodePause: min(end, span.upperBound) - max(at, span.lowerBound)
+        case .pauseClient, .suspend, .freeze, .pauseNode: min(end, span.upperBound) - max(at, span.lowerBound)
         // These last beyond their end, until the next retry.
-        case .partition, .nodeErrors, .nodeMemory, .nodeInfoDenied, .nodeHandshake: duration + Retransmission.first
-        case .dialsFail, .linkReset, .linkLoss: Format.second
+        case .partition, .fail, .evict, .hideInfo, .garbleInfo: duration + Retransmission.first
+        case .blockDials, .reset, .loss: Format.second
         // To connect and to reclaim takes about ten messages.
-        case .linkDelay, .nodeSlow, .fsyncStall: 10 * amount
+        case .delay, .slow, .slowDisk: 10 * amount
         default: 0
         }
     }
@@ -253,7 +253,7 @@ extension Fault {
 extension Fault.Kind {
     fileprivate var takesData: Bool {
         stopsNode
-            || [.nodeFlush, .nodeEvict, .nodeMemory, .nodeFailover, .nodeReplica, .nodeDeposed, .nodeRestore].contains(
+            || [.flush, .delete, .evict, .promote, .demote, .switchover, .restore].contains(
                 self)
     }
 }

@@ -58,7 +58,7 @@ extension Measurements {
 
     fileprivate mutating func countArrival(in run: RunState) {
         requests += 1
-        let alive = run.clients.indices.filter { run.faults.inForce(.clientCrash, on: $0, at: run.now) == nil }
+        let alive = run.clients.indices.filter { run.faults.inForce(.killClient, on: $0, at: run.now) == nil }
         guard alive.allSatisfy({ run.clients[$0].pauses > 0 }) else { return }
         if alive.isEmpty { failedRequests += 1 }
         updateOutage(in: run)

@@ -24,8 +24,8 @@ extension Cluster {
         if nodes[node].power == .up { nodes[node].savedAt = timeline.now }
         stop(node, power: .down, network: &network, timeline: &timeline)
         switch fault.kind {
-        case .nodeSlowFailover: replace(node, lag: fault.amount, timeline: &timeline)
-        case .nodeWipe:
+        case .failover: replace(node, lag: fault.amount, timeline: &timeline)
+        case .restartWithoutData:
             timeline.record(.dataLost(node: node, .restart))
             loseKeys(node, isSeen: true, timeline: &timeline) { node, time in node.change(at: time) { $0.forgetAll() } }
         default: return
@@ -44,7 +44,7 @@ extension Cluster {
         // Clients cannot tell whether Redis has kept everything.
         if nodes[node].store == .redis { timeline.record(.dataLost(node: node, .restart)) }
         loseKeys(node, isSeen: true, timeline: &timeline) { [options] state, time in
-            switch state.memory(losingPower: kind == .nodePowerLoss, snapshotPeriod: options.snapshotPeriod) {
+            switch state.memory(losingPower: kind == .powerOff, snapshotPeriod: options.snapshotPeriod) {
             case .nothing: state.change(at: time) { $0.forgetAll() }
             case .asOf(let moment): state.restore(asOf: moment)
             case .whole: break
@@ -131,7 +131,7 @@ extension Cluster {
         timeline.record(.dataLost(node: node, .restart))
         loseKeys(node, isSeen: true, timeline: &timeline) { $0.restore(asOf: $1 - age) }
         nodes[node].change(at: timeline.now) { $0.record = "restored" }
-        restart(node, after: .nodeKill, network: &network, timeline: &timeline)
+        restart(node, after: .killNode, network: &network, timeline: &timeline)
     }
 
     /// Changes the persistence. A log that is switched on contains all keys once it is written.

@@ -29,7 +29,7 @@ struct Cluster: Sendable {
         let keepsJournal =
             options.persistence != .aofAlways
             || schedule.faults.contains {
-                [.nodeFailover, .nodeSlowFailover, .nodeSettings, .nodeReplica, .nodeRestore, .nodeDeposed].contains(
+                [.promote, .failover, .persist, .demote, .restore, .switchover].contains(
                     $0.kind)
             }
         for index in 0..<options.nodes {

@@ -178,7 +178,8 @@ extension FaultDescription {
     /// The fault of a description that has no random choice left.
     func fault(in options: SimulationOptions) throws -> Fault {
         let (syntax, kind) = try syntax()
-        var fault = Fault(try value("data")?.choice() == Data.without ? .nodeWipe : kind, at: try timeValue.time())
+        var fault = Fault(
+            try value("data")?.choice() == Data.without ? .restartWithoutData : kind, at: try timeValue.time())
         fault.nodes = try indices("node", count: options.nodes)
         fault.clients = try indices("client", count: options.clients)
         if options.load != nil, let store = fault.nodes.map(options.store).first(where: { !syntax.stores.contains($0) })
@@ -215,14 +216,15 @@ extension FaultDescription {
 
     /// The line that gives this fault.
     init(_ fault: Fault, in options: SimulationOptions) {
-        let kind = fault.kind == .nodeWipe ? .nodeRestart : fault.kind
+        let kind = fault.kind == .restartWithoutData ? .restart : fault.kind
         guard let syntax = FaultSyntax.all.first(where: { $0.kinds.values.contains(kind) }) else {
             preconditionFailure("\(kind) has no verb")
         }
         var values = [
             "node": Notation.indices().write(fault.nodes),
             "client": fault.awaitsHolder ? "holder" : Notation.indices().write(fault.clients),
-            "for": Notation.duration.write(fault.duration), "data": fault.kind == .nodeWipe ? "without" : "with",
+            "for": Notation.duration.write(fault.duration),
+            "data": fault.kind == .restartWithoutData ? "without" : "with",
             "direction": fault.direction.rawValue,
         ]
         for key in Self.amountKeys { values[key] = kind.amountNotation(in: options).write(fault.amount) }
@@ -243,7 +245,7 @@ extension Fault.Kind {
     fileprivate func amountNotation(in options: SimulationOptions) -> Notation<Int64> {
         switch unit {
         case .partsPerBillion: .clockRate
-        case .perMille: .percentage(in: 0...(self == .linkLoss ? 90 : 100))
+        case .perMille: .percentage(in: 0...(self == .loss ? 90 : 100))
         case .resource:
             Notation(read: { Int64(try $0.integer(in: 1...options.resources) - 1) }, write: { String($0 + 1) })
         case .fencingCounter: Notation(read: { Int64(try $0.integer(in: 1...Int.max)) }, write: { String($0) })
@@ -254,9 +256,9 @@ extension Fault.Kind {
     /// The values that its `text` can have. A description names one by its first word.
     fileprivate var texts: [String] {
         switch self {
-        case .nodeSettings: SimulationOptions.Persistence.allCases.map(\.rawValue)
-        case .nodeMemory: Fault.EvictionPolicy.allCases.map(\.rawValue)
-        case .nodeHandshake: Fault.HandshakeDefect.allCases.map(\.rawValue)
+        case .persist: SimulationOptions.Persistence.allCases.map(\.rawValue)
+        case .evict: Fault.EvictionPolicy.allCases.map(\.rawValue)
+        case .garbleInfo: Fault.HandshakeDefect.allCases.map(\.rawValue)
         default: FaultSchedule.errors
         }
     }

@@ -16,26 +16,26 @@ package struct FaultSyntax: Sendable {
 
     static let everyday = [
         FaultSyntax(
-            verb: "kill", kinds: ["node": .nodeKill, "client": .clientCrash], parameters: ["for": "forever"],
+            verb: "kill", kinds: ["node": .killNode, "client": .killClient], parameters: ["for": "forever"],
             example: "kill node 2 for 5s",
             help:
                 "A node or a client gets SIGKILL, and starts again after `for`. A node keeps what its --persistence has saved."
         ),
         FaultSyntax(
-            verb: "restart", kinds: ["node": .nodeRestart], parameters: ["for": "1s", "data": "with"],
+            verb: "restart", kinds: ["node": .restart], parameters: ["for": "1s", "data": "with"],
             example: "restart node 2 for 3s without data",
             help: "A node stops, and returns `with data` (the default) or `without data`, whatever its --persistence."),
         FaultSyntax(
-            verb: "power-off", kinds: ["node": .nodePowerLoss], parameters: ["for": "forever"],
+            verb: "power-off", kinds: ["node": .powerOff], parameters: ["for": "forever"],
             example: "power-off node 1-3 for 20s",
             help: "A node's machine dies. Its connections stay silent, and it loses the writes that were not synced."),
         FaultSyntax(
-            verb: "failover", kinds: ["node": .nodeSlowFailover], parameters: ["for": "10s", "lag": "10ms"],
+            verb: "failover", kinds: ["node": .failover], parameters: ["for": "10s", "lag": "10ms"],
             stores: [.redis, .postgresql, .mariadb], example: "failover node 1 for 20s lag 100ms",
             help: "The primary dies, and its address refuses connections until a replica takes over. The replica lacks "
                 + "the writes of the last `lag`."),
         FaultSyntax(
-            verb: "switchover", kinds: ["node": .nodeDeposed], parameters: ["for": "5s", "lag": "10ms"],
+            verb: "switchover", kinds: ["node": .switchover], parameters: ["for": "5s", "lag": "10ms"],
             stores: [.redis], example: "switchover node 1 for 5s",
             help:
                 "A replica takes over the address at once, while the old primary goes on serving its open connections."),
@@ -46,36 +46,36 @@ package struct FaultSyntax: Sendable {
             help: "No message passes between these clients and nodes. Without `from`, a client is cut off from all "
                 + "nodes, or a node from all clients. `direction to-node` or `to-client` cuts only one way."),
         FaultSyntax(
-            verb: "pause", kinds: ["node": .nodePause, "client": .clientPause], parameters: ["for": "forever"],
+            verb: "pause", kinds: ["node": .pauseNode, "client": .pauseClient], parameters: ["for": "forever"],
             example: "pause client 1 for 40s",
             help: "A node or a client does not run, as in a long garbage collection. A holder is nearly always between "
                 + "the check of its lease and a write."),
         FaultSyntax(
-            verb: "skew", kinds: ["node": .nodeClockJump, "client": .clientClockJump], parameters: ["by": ""],
+            verb: "skew", kinds: ["node": .skewNode, "client": .skewClient], parameters: ["by": ""],
             stores: [.redis, .postgresql, .mariadb], example: "skew node 3 by +20s",
             help: "The wall clock of a node or a client jumps forward or back, and stays there."),
         FaultSyntax(
-            verb: "drift", kinds: ["node": .nodeClockRate, "client": .clientClockRate],
+            verb: "drift", kinds: ["node": .driftNode, "client": .driftClient],
             parameters: ["by": "", "for": "forever"], example: "drift node all by +5%",
             help: "The clock of a node or a client runs fast or slow."),
         FaultSyntax(
-            verb: "delay", kinds: ["node": .linkDelay, "client": .linkDelay], parameters: linkParametersWithAmount,
+            verb: "delay", kinds: ["node": .delay, "client": .delay], parameters: linkParametersWithAmount,
             example: "delay node 4,5 by 80ms",
             help:
                 "Round trips take this much longer on average, and twice as much at most. It takes `from`, like a partition."
         ),
         FaultSyntax(
-            verb: "loss", kinds: ["node": .linkLoss, "client": .linkLoss], parameters: linkParametersWithAmount,
+            verb: "loss", kinds: ["node": .loss, "client": .loss], parameters: linkParametersWithAmount,
             example: "loss client 2 by 10% for 30s",
             help: "This share of messages is lost, and TCP sends them again. It takes `from`, like a partition."),
         FaultSyntax(
-            verb: "slow", kinds: ["node": .nodeSlow], parameters: ["by": "", "for": "forever"],
+            verb: "slow", kinds: ["node": .slow], parameters: ["by": "", "for": "forever"],
             example: "slow node 1 by 20ms", help: "A node needs this time for each command, so commands queue up."),
         FaultSyntax(
-            verb: "flush", kinds: ["node": .nodeFlush], parameters: [:], stores: [.redis], example: "flush node 1",
+            verb: "flush", kinds: ["node": .flush], parameters: [:], stores: [.redis], example: "flush node 1",
             help: "FLUSHALL deletes all keys of a node."),
         FaultSyntax(
-            verb: "evict", kinds: ["node": .nodeMemory],
+            verb: "evict", kinds: ["node": .evict],
             parameters: ["for": "1ms", "policy": "volatile-lru", "by": "100%"], stores: [.redis],
             example: "evict node 1",
             help: "A node with the policy volatile-lru runs out of memory. It evicts all locks, and refuses new ones "
@@ -84,74 +84,74 @@ package struct FaultSyntax: Sendable {
 
     private static let rare = [
         FaultSyntax(
-            verb: "slow-disk", kinds: ["node": .fsyncStall], parameters: ["by": "", "for": "forever"],
+            verb: "slow-disk", kinds: ["node": .slowDisk], parameters: ["by": "", "for": "forever"],
             example: "slow-disk node 1 by 200ms", help: "Each write takes this much longer."),
         FaultSyntax(
-            verb: "fail", kinds: ["node": .nodeErrors], parameters: ["with": "", "for": "forever"],
+            verb: "fail", kinds: ["node": .fail], parameters: ["with": "", "for": "forever"],
             example: "fail node 1 with BUSY for 5s",
             help: "A node answers with OOM, READONLY, LOADING, BUSY, MISCONF or NOAUTH."),
         FaultSyntax(
-            verb: "promote", kinds: ["node": .nodeFailover], parameters: ["lag": "10ms"],
+            verb: "promote", kinds: ["node": .promote], parameters: ["lag": "10ms"],
             stores: [.redis, .postgresql, .mariadb], example: "promote node 1 lag 500ms",
             help: "A failover that takes no time."),
         FaultSyntax(
-            verb: "demote", kinds: ["node": .nodeReplica], parameters: ["for": "10s", "lag": "10ms"], stores: [.redis],
+            verb: "demote", kinds: ["node": .demote], parameters: ["for": "10s", "lag": "10ms"], stores: [.redis],
             example: "demote node 1 for 5s",
             help: "The address leads to a read-only replica, which is promoted after `for`."),
         FaultSyntax(
-            verb: "restore", kinds: ["node": .nodeRestore], parameters: ["age": ""], example: "restore node 1 age 10s",
+            verb: "restore", kinds: ["node": .restore], parameters: ["age": ""], example: "restore node 1 age 10s",
             help: "A node's virtual machine goes back to a snapshot of its memory."),
         FaultSyntax(
-            verb: "delete", kinds: ["node": .nodeEvict], parameters: ["lock": "1"], stores: [.redis],
+            verb: "delete", kinds: ["node": .delete], parameters: ["lock": "1"], stores: [.redis],
             example: "delete node 1 lock 1", help: "The key of one lock vanishes from a node."),
         FaultSyntax(
-            verb: "persist", kinds: ["node": .nodeSettings], parameters: ["with": "", "for": "forever"],
+            verb: "persist", kinds: ["node": .persist], parameters: ["with": "", "for": "forever"],
             stores: [.redis], example: "persist node 1 with none for 1m",
             help: "An operator changes the --persistence of a node."),
         FaultSyntax(
-            verb: "flush-scripts", kinds: ["node": .scriptFlush], parameters: [:], stores: [.redis],
+            verb: "flush-scripts", kinds: ["node": .flushScripts], parameters: [:], stores: [.redis],
             example: "flush-scripts node 1", help: "SCRIPT FLUSH makes a node forget its scripts."),
         FaultSyntax(
-            verb: "hide-info", kinds: ["node": .nodeInfoDenied], parameters: ["for": "forever"], stores: [.redis],
+            verb: "hide-info", kinds: ["node": .hideInfo], parameters: ["for": "forever"], stores: [.redis],
             example: "hide-info node 1", help: "A node refuses INFO."),
         FaultSyntax(
-            verb: "garble-info", kinds: ["node": .nodeHandshake], parameters: ["with": "", "for": "forever"],
+            verb: "garble-info", kinds: ["node": .garbleInfo], parameters: ["with": "", "for": "forever"],
             stores: [.redis], example: "garble-info node 1 with no-run-id",
             help: "A node's INFO is wrong: no-run-id, unknown-role, changing-run-id or changing-role."),
         FaultSyntax(
-            verb: "strobe", kinds: ["node": .nodeClockStrobe], parameters: ["by": "", "for": "1s"],
+            verb: "strobe", kinds: ["node": .strobe], parameters: ["by": "", "for": "1s"],
             stores: [.redis, .postgresql, .mariadb], example: "strobe node 1 by 5s for 2s",
             help: "A node's wall clock jumps back and forth."),
         FaultSyntax(
-            verb: "set-counters", kinds: ["node": .nodeBadCounter], parameters: ["to": "", "for": "forever"],
+            verb: "set-counters", kinds: ["node": .setCounters], parameters: ["to": "", "for": "forever"],
             example: "set-counters node 1 to 9000000000000000",
             help: "A node gets wrong fencing counters, which an operator corrects after `for`."),
         FaultSyntax(
-            verb: "forget-counters", kinds: ["node": .nodeForgetCounters], parameters: ["age": ""],
+            verb: "forget-counters", kinds: ["node": .forgetCounters], parameters: ["age": ""],
             example: "forget-counters node 1 age 1s",
             help: "`redlock admin forget-counters` deletes older fencing counters."),
         FaultSyntax(
-            verb: "suspend", kinds: ["client": .clientSuspend], parameters: ["for": "forever"],
+            verb: "suspend", kinds: ["client": .suspend], parameters: ["for": "forever"],
             example: "suspend client 1 for 40s", help: "A client's machine sleeps. Its clocks go on."),
         FaultSyntax(
-            verb: "freeze", kinds: ["client": .clientStop], parameters: ["for": "forever", "lag": "0s"],
+            verb: "freeze", kinds: ["client": .freeze], parameters: ["for": "forever", "lag": "0s"],
             example: "freeze client 1 for 40s lag 1s",
             help:
                 "A client's virtual machine stops with its clocks. Its wall clock is corrected `lag` after it resumes."),
         FaultSyntax(
-            verb: "shutdown", kinds: ["client": .clientShutdown], parameters: ["for": "forever"],
+            verb: "shutdown", kinds: ["client": .shutdown], parameters: ["for": "forever"],
             example: "shutdown client 1 for 5s", help: "A client shuts down in order, and starts again after `for`."),
         FaultSyntax(
-            verb: "break", kinds: ["client": .clientBreak], parameters: ["lock": "1", "for": "10ms"],
+            verb: "break", kinds: ["client": .breakLock], parameters: ["lock": "1", "for": "10ms"],
             example: "break client 2 lock 1",
             help: "`redlock break` runs on this client's machine: it reads the holder, and deletes its key after `for`."
         ),
         FaultSyntax(
-            verb: "reset", kinds: ["node": .linkReset, "client": .linkReset],
+            verb: "reset", kinds: ["node": .reset, "client": .reset],
             parameters: ["node": "all", "client": "all"], example: "reset client 1 from node 2",
             help: "Connections are reset. Commands under way may still arrive."),
         FaultSyntax(
-            verb: "block-dials", kinds: ["node": .dialsFail, "client": .dialsFail], parameters: linkParameters,
+            verb: "block-dials", kinds: ["node": .blockDials, "client": .blockDials], parameters: linkParameters,
             example: "block-dials client 1 for 10s", help: "New connections get no answer, and open ones go on working."
         ),
     ]

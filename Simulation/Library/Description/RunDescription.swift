@@ -83,7 +83,7 @@ extension RunDescription {
             throw UsageError("--at '\(late.text)' is after the end of the run; raise --duration")
         }
         let needsLibrary =
-            faults.contains { $0.kind == .clientBreak } || schedule.script.contains { $0.maximumHold > 0 }
+            faults.contains { $0.kind == .breakLock } || schedule.script.contains { $0.maximumHold > 0 }
         guard schedule.options.lock == .library || !needsLibrary else {
             throw UsageError("`break` and `max-hold` need --lock swift-redlock")
         }
@@ -104,7 +104,7 @@ extension RunDescription {
     private static func ending(_ outage: Fault, atNextRestartIn faults: [Fault]) -> [Fault] {
         guard outage.kind.stopsNode, outage.duration == Load.forever else { return [outage] }
         let restarts = faults.filter {
-            [.nodeRestart, .nodeWipe, .nodeSlowFailover].contains($0.kind) && $0.at > outage.at
+            [.restart, .restartWithoutData, .failover].contains($0.kind) && $0.at > outage.at
         }
         return outage.nodes.map { node in
             var outage = outage

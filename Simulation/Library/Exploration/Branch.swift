@@ -70,24 +70,24 @@ package struct Branch: Sendable {
         }
         // A message comes at TCP's second or third try, or never.
         func late(_ direction: Fault.Direction) -> [Fault] {
-            [fault(.partition, for: 1, direction), fault(.partition, for: 300, direction), fault(.linkReset)]
+            [fault(.partition, for: 1, direction), fault(.partition, for: 300, direction), fault(.reset)]
         }
         switch record.kind {
         case .send:
             // Others overtake it, within the node timeout.
             return [
                 .fault(
-                    fault(.linkDelay, for: 1).with(amount: SimulationOptions.milliseconds(SmallSimulation.nodeTimeout)))
+                    fault(.delay, for: 1).with(amount: SimulationOptions.milliseconds(SmallSimulation.nodeTimeout)))
             ]
         case .execute:
-            return (late(.toNode) + [fault(.nodeKill, for: 10), fault(.nodePowerLoss, for: 10)]).map(Deviation.fault)
+            return (late(.toNode) + [fault(.killNode, for: 10), fault(.powerOff, for: 10)]).map(Deviation.fault)
         case .reply:
             // After a pause, timers and answers are due together.
-            let pauses = [SmallSimulation.nodeTimeout * 2, SmallSimulation.ttl].map { fault(.clientPause, for: $0) }
+            let pauses = [SmallSimulation.nodeTimeout * 2, SmallSimulation.ttl].map { fault(.pauseClient, for: $0) }
             let steps = [FaultSchedule.Step.Action.cancel, .extend, .release].map {
                 FaultSchedule.Step($0, at: time, worker: record.client)
             }
-            return (late(.toClient) + pauses + [fault(.clientCrash, for: 10)]).map(Deviation.fault)
+            return (late(.toClient) + pauses + [fault(.killClient, for: 10)]).map(Deviation.fault)
                 + steps.map(Deviation.step)
         default: return []
         }

@@ -38,7 +38,7 @@ extension FaultSchedule {
     }
 
     mutating func removeCounterFaults() {
-        faults.removeAll { $0.kind == .nodeBadCounter || $0.kind == .nodeForgetCounters }
+        faults.removeAll { $0.kind == .setCounters || $0.kind == .forgetCounters }
     }
 
     /// Writes the highest counter that a node reports into one node after the other, and repairs it.
@@ -49,7 +49,7 @@ extension FaultSchedule {
         var time = random.below(options.ttl)
         while time < healAt {
             var fault = Fault(
-                .nodeBadCounter, at: time / 1_000 * 1_000, nodes: [Int(random.below(Int64(options.nodes)))])
+                .setCounters, at: time / 1_000 * 1_000, nodes: [Int(random.below(Int64(options.nodes)))])
             fault.duration = options.ttl / 1_000 * 1_000
             faults.append(fault.with(amount: Limits.highestFencingToken - 1))
             // No attempt may get answers from two such nodes, one of them before its repair: for this attempt they
@@ -82,7 +82,7 @@ extension FaultSchedule {
                     equalProposals && time > options.ttl * 2
                     ? -SimulationOptions.milliseconds(3_600_000)
                     : random.within(-2 * options.ttl...2 * options.ttl) / 1_000 * 1_000
-                faults.append(Fault(.clientClockJump, at: time / 1_000 * 1_000, clients: [client]).with(amount: amount))
+                faults.append(Fault(.skewClient, at: time / 1_000 * 1_000, clients: [client]).with(amount: amount))
                 time += options.ttl + random.below(options.ttl * 2)
             }
         }
@@ -103,11 +103,11 @@ extension FaultSchedule {
                 if settingNodeClocks {
                     // About a month, in jumps that are short enough for a schedule.
                     for step in 0..<Int64(5) {
-                        let fault = Fault(.nodeClockJump, at: (time / 1_000 + step) * 1_000, nodes: [node])
+                        let fault = Fault(.skewNode, at: (time / 1_000 + step) * 1_000, nodes: [node])
                         faults.append(fault.with(amount: SimulationOptions.milliseconds(6 * 86_400_000)))
                     }
                 } else {
-                    let fault = Fault(.nodeForgetCounters, at: time / 1_000 * 1_000, nodes: [node])
+                    let fault = Fault(.forgetCounters, at: time / 1_000 * 1_000, nodes: [node])
                     faults.append(fault.with(amount: SimulationOptions.milliseconds(1)))
                 }
                 time += options.ttl + random.below(options.ttl * 2)

@@ -13,7 +13,7 @@ package struct SmallSimulation: Sendable {
             SmallSimulation("fencing", nodes: nodes) { schedule in
                 // The clock of client 0 is ahead, so client 1 has to raise its fencing token.
                 schedule.options.fencedClients = 2
-                schedule.fault(.clientClockJump, at: 50, clients: [0], amount: 30_000)
+                schedule.fault(.skewClient, at: 50, clients: [0], amount: 30_000)
                 schedule.contend()
                 schedule.acquire(1, at: 450, wait: 500)
             },

@@ -145,7 +145,7 @@ extension RunState {
     /// a server conceals its identity.
     func visibleDeposal(of node: Int, for client: Int) -> Instant? {
         guard options.toleratesAmnesia, let deposal = nodes[node].deposal,
-            lastFault([.nodeInfoDenied, .nodeHandshake], on: node, during: deposal.at...now) == nil
+            lastFault([.hideInfo, .garbleInfo], on: node, during: deposal.at...now) == nil
         else { return nil }
         return deposal.onClocks[client]
     }
@@ -186,7 +186,7 @@ extension RunState {
         let roundStart = max(lease.start, min(lease.end - options.ttl, lease.renewedAt)) - evidence.delay
         var promise = Promise(until: lease.validUntil, madeAt: roundStart)
         if let loss = nodes[node].dataLoss, loss.at >= roundStart { promise.loss = (.restart, loss.at) }
-        let shortage = lastFault([.nodeMemory], on: node, during: roundStart...now)
+        let shortage = lastFault([.evict], on: node, during: roundStart...now)
         if nodes[node].unseenLossAt >= min(roundStart, shortage?.at ?? roundStart) {
             promise.loss = (.unseen, nodes[node].unseenLossAt)
         }

@@ -7,7 +7,7 @@ extension FaultSchedule {
     /// Stops the virtual machines of holders for about as long as a lease. Their wall clocks are right at once
     /// afterwards.
     mutating func stopHolders() {
-        pauseHolders(.clientStop)
+        pauseHolders(.freeze)
         options.watchesClocks = true
     }
 
@@ -47,11 +47,11 @@ extension FaultSchedule {
         options.jitter = options.nodeTimeout / 2
         options.autoRenewing = 0
         options.hold = options.ttl * 3
-        faults = faults.filter { $0.kind != .nodeClockRate && $0.kind != .clientClockRate }
+        faults = faults.filter { $0.kind != .driftNode && $0.kind != .driftClient }
     }
 
     /// Pauses holders for about as long as their lease, again and again.
-    mutating func pauseHolders(_ kind: Fault.Kind = .clientPause) {
+    mutating func pauseHolders(_ kind: Fault.Kind = .pauseClient) {
         var random = Randomness(seed: seed, purpose: .test)
         options.autoRenewing = 1_000
         options.hold = options.ttl * 3
@@ -82,7 +82,7 @@ extension FaultSchedule {
             var time = random.below(options.ttl)
             while time < healAt {
                 let length = options.ttl / 4 + random.below(options.ttl * 2)
-                faults.append(Fault(.nodePause, at: time / 1_000 * 1_000, nodes: [node], for: length / 1_000 * 1_000))
+                faults.append(Fault(.pauseNode, at: time / 1_000 * 1_000, nodes: [node], for: length / 1_000 * 1_000))
                 time += length + random.below(options.ttl * 3)
             }
         }
@@ -99,7 +99,7 @@ extension FaultSchedule {
             var time = random.below(options.ttl)
             while time < healAt {
                 let amount = random.within(-2 * options.ttl...options.ttl) / 1_000 * 1_000
-                faults.append(Fault(.clientClockJump, at: time / 1_000 * 1_000, clients: [client]).with(amount: amount))
+                faults.append(Fault(.skewClient, at: time / 1_000 * 1_000, clients: [client]).with(amount: amount))
                 time += options.ttl + random.below(options.ttl * 4)
             }
         }
@@ -162,7 +162,7 @@ extension FaultSchedule {
         while time < healAt {
             let nodes = Array(0..<options.quorum)
             faults.append(
-                Fault(.nodeClockJump, at: Self.microseconds(time), nodes: nodes).with(amount: options.ttl * 2))
+                Fault(.skewNode, at: Self.microseconds(time), nodes: nodes).with(amount: options.ttl * 2))
             time += options.ttl + random.below(options.ttl * 2)
         }
         endAt = max(endAt, healAt + options.livenessBound)
@@ -171,7 +171,7 @@ extension FaultSchedule {
     /// The same as ``strobeBetweenProbes()``, but afterwards the holders reach only this node.
     mutating func strobeTheOnlyNodeInReach() {
         strobeBetweenProbes()
-        for fault in faults where fault.kind == .nodeClockJump && fault.amount > 0 {
+        for fault in faults where fault.kind == .skewNode && fault.amount > 0 {
             faults.append(
                 Fault(
                     .partition, at: fault.at, nodes: Array(1..<options.quorum), clients: Array(0..<options.clients),
@@ -198,9 +198,9 @@ extension FaultSchedule {
         var time = SimulationOptions.milliseconds(1_000)
         while time < healAt {
             let at = Self.microseconds(time)
-            faults.append(Fault(.nodeClockJump, at: at, nodes: [0]).with(amount: options.ttl * 2))
+            faults.append(Fault(.skewNode, at: at, nodes: [0]).with(amount: options.ttl * 2))
             faults.append(
-                Fault(.nodeClockJump, at: at + SimulationOptions.milliseconds(150), nodes: [0])
+                Fault(.skewNode, at: at + SimulationOptions.milliseconds(150), nodes: [0])
                     .with(amount: -options.ttl * 2))
             time += options.ttl * 2 + random.below(options.ttl * 2)
         }

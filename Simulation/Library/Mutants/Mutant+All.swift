@@ -173,7 +173,7 @@ extension Mutant {
             "suspend-blind-clock", summary: "the clock stops while the machine is suspended",
             killedBy: twoHolders)
         blind.clock = .blindToSuspend
-        blind.workload = { $0.pauseHolders(.clientSuspend) }
+        blind.workload = { $0.pauseHolders(.suspend) }
         var withoutWall = Mutant(
             "client-gain-ignored", summary: "a gain of the wall clock on the boot clock is ignored",
             killedBy: [.clockGain])

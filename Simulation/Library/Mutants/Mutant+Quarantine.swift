@@ -7,7 +7,7 @@ extension Mutant {
         [
             patched(
                 "quarantine-off", summary: "a node that may have lost locks grants at once", killedBy: twoHolders,
-                workload: { $0.repeatFault(.nodeKill) }),
+                workload: { $0.repeatFault(.killNode) }),
             patched(
                 "quarantine-too-short", summary: "the quarantine lasts for half of its time", killedBy: twoHolders,
                 workload: { $0.exposeHolder() }),
@@ -37,11 +37,11 @@ extension Mutant {
             patched(
                 "first-use-believed", summary: "a new client takes a server without a record for a new one",
                 killedBy: twoHolders,
-                workload: { $0.cutHolderOff(after: .nodeKill, newRival: true) }),
+                workload: { $0.cutHolderOff(after: .killNode, newRival: true) }),
             patched(
                 "any-probe-confirms", summary: "a primary counts as confirmed although its replica has left",
                 killedBy: twoHolders,
-                workload: { $0.repeatFault(.nodeDeposed) }),
+                workload: { $0.repeatFault(.switchover) }),
             patched(
                 "record-not-shared", summary: "each process begins a quarantine of its own",
                 killedBy: [.recovery, .liveness],
@@ -51,17 +51,17 @@ extension Mutant {
                 workload: { $0.flushBetweenLocks() }),
             patched(
                 "without-confirmation", summary: "an open connection counts for ever", killedBy: twoHolders,
-                workload: { $0.repeatFault(.nodeDeposed) }),
+                workload: { $0.repeatFault(.switchover) }),
             patched(
                 "failed-dial-confirms", summary: "a confirmation counts although its new connection has failed",
                 killedBy: twoHolders,
                 workload: { $0.cutHolderOffWithOldPrimary() }),
             patched(
                 "renewals-quarantined", summary: "renewals do not count in a quarantine", killedBy: [.retention],
-                workload: { $0.repeatFault(.nodeKill) }),
+                workload: { $0.repeatFault(.killNode) }),
             patched(
                 "without-reclaim", summary: "a holder does not set a lost key again", killedBy: [.retention],
-                workload: { $0.repeatFault(.nodeKill) }),
+                workload: { $0.repeatFault(.killNode) }),
             patched(
                 "lazy-reclaim", summary: "a holder that notices a loss of data waits for its next regular renewal",
                 killedBy: twoHolders,
@@ -109,12 +109,12 @@ extension FaultSchedule {
         script()
         acquire(0, at: 100, autoRenew: true)
         acquire(1, at: 500, wait: 29_000)
-        let duration: Int64 = kind == .nodeKill ? 200 : kind == .nodeDeposed ? 12_000 : 0
+        let duration: Int64 = kind == .killNode ? 200 : kind == .switchover ? 12_000 : 0
         for time in [sometime, sometime + 13_000] {
             fault(kind, at: time, nodes: [0], for: duration, amount: kind.unit == nil ? 0 : 20_000)
         }
-        if kind == .nodeDeposed {
-            fault(.clientCrash, at: sometime + 100, clients: [1], for: 100)
+        if kind == .switchover {
+            fault(.killClient, at: sometime + 100, clients: [1], for: 100)
             acquire(1, at: sometime + 500, wait: 25_000)
         }
         faults.sort { $0.at < $1.at }
@@ -125,8 +125,8 @@ extension FaultSchedule {
         script()
         acquire(0, at: 100)
         fault(.partition, at: 300, nodes: [0], clients: [0], for: 20_000)
-        fault(kind, at: 400, nodes: [0], for: kind == .nodeKill ? 100 : 0, amount: kind == .nodeFailover ? 350 : 0)
-        if newRival { fault(.clientCrash, at: 400, clients: [1], for: 200) }
+        fault(kind, at: 400, nodes: [0], for: kind == .killNode ? 100 : 0, amount: kind == .promote ? 350 : 0)
+        if newRival { fault(.killClient, at: 400, clients: [1], for: 200) }
         acquire(1, at: 1_000, wait: 15_000)
     }
 
@@ -144,22 +144,22 @@ extension FaultSchedule {
     /// All nodes restart empty. None of the other faults keeps the holder from reclaiming a quorum.
     mutating func wipeBesideSlightFaults() {
         holdWithDefaults(nodes: 5)
-        fault(.clientClockRate, at: 200, clients: [1], for: 1, amount: 20_000_000)
-        fault(.nodeWipe, at: 2_000, nodes: Array(0..<5), for: 10)
-        fault(.clientPause, at: 2_500, clients: [0], for: 1)
+        fault(.driftClient, at: 200, clients: [1], for: 1, amount: 20_000_000)
+        fault(.restartWithoutData, at: 2_000, nodes: Array(0..<5), for: 10)
+        fault(.pauseClient, at: 2_500, clients: [0], for: 1)
         fault(.partition, at: 2_500, nodes: [4], clients: [0], for: 10_000)
     }
 
     mutating func pauseHolderThroughQuarantine() {
         holdWithDefaults()
-        fault(.clientPause, at: 500, clients: [0], for: 8_000)
-        fault(.nodeWipe, at: 1_000, nodes: [0], for: 100)
+        fault(.pauseClient, at: 500, clients: [0], for: 8_000)
+        fault(.restartWithoutData, at: 1_000, nodes: [0], for: 100)
     }
 
     mutating func refuseWritesThroughQuarantine() {
         holdWithDefaults()
-        fault(.nodeWipe, at: 1_000, nodes: [0], for: 100)
-        fault(.nodeMemory, at: 1_000, nodes: [0], for: 3_300, amount: 1_000, text: "noeviction")
+        fault(.restartWithoutData, at: 1_000, nodes: [0], for: 100)
+        fault(.evict, at: 1_000, nodes: [0], for: 3_300, amount: 1_000, text: "noeviction")
         acquire(1, at: 4_301)
     }
 
@@ -169,16 +169,16 @@ extension FaultSchedule {
         holdWithDefaults()
         options.jobClients = 2
         options.showsReplicas = true
-        fault(.dialsFail, at: sometime, nodes: [0], clients: [0], for: 60_000)
-        fault(.nodeDeposed, at: sometime, nodes: [0], for: 60_000, amount: 10)
-        fault(.clientCrash, at: sometime, clients: [1], for: 100)
+        fault(.blockDials, at: sometime, nodes: [0], clients: [0], for: 60_000)
+        fault(.switchover, at: sometime, nodes: [0], for: 60_000, amount: 10)
+        fault(.killClient, at: sometime, clients: [1], for: 100)
         acquire(1, at: sometime + 500, wait: 60_000, autoRenew: true)
     }
 
     /// Deletes all keys of the only node, while a client acquires and releases every two seconds.
     mutating func flushBetweenLocks() {
         script()
-        fault(.nodeFlush, at: 1_000, nodes: [0])
+        fault(.flush, at: 1_000, nodes: [0])
         for time in [100.0, 2_100, 4_100] {
             acquire(0, at: time)
             then(.release, worker: 0, at: time + 100)
@@ -187,7 +187,7 @@ extension FaultSchedule {
 
     /// Cuts a holder off from the only node, which restarts empty and has a quarantine of 2 s.
     mutating func exposeHolder() {
-        cutHolderOff(after: .nodeKill)
+        cutHolderOff(after: .killNode)
         options.quarantine = SimulationOptions.milliseconds(2_000)
     }
 
@@ -203,10 +203,10 @@ extension FaultSchedule {
     /// Two of three nodes restart empty. After their quarantine, a new process asks while the last node is paused.
     mutating func askDuringRecovery(lastNodePausedFor pause: Int64) {
         script(nodes: 3)
-        fault(.clientCrash, at: 50, clients: [0], for: 450)
-        fault(.clientCrash, at: 50, clients: [1], for: 3_950)
-        fault(.nodeKill, at: 100, nodes: [0, 1], for: 100)
-        fault(.nodePause, at: 3_900, nodes: [2], for: pause)
+        fault(.killClient, at: 50, clients: [0], for: 450)
+        fault(.killClient, at: 50, clients: [1], for: 3_950)
+        fault(.killNode, at: 100, nodes: [0, 1], for: 100)
+        fault(.pauseNode, at: 3_900, nodes: [2], for: pause)
         acquire(1, at: 4_100, wait: 2_000)
     }
 
@@ -218,8 +218,8 @@ extension FaultSchedule {
         acquire(0, at: 20)
         then(.release, worker: 0, at: 60)
         acquire(0, at: 100)
-        fault(.clientPause, at: 100.1, clients: [0], for: 4_000)
-        fault(.nodeKill, at: 200, nodes: [0], for: 100)
+        fault(.pauseClient, at: 100.1, clients: [0], for: 4_000)
+        fault(.killNode, at: 200, nodes: [0], for: 100)
         acquire(1, at: 500, wait: 1_000)
     }
 
@@ -227,7 +227,7 @@ extension FaultSchedule {
     mutating func failOverUnderFleet() {
         script()
         options.processLifetime = SimulationOptions.milliseconds(500)
-        fault(.nodeFailover, at: 1_000, nodes: [0], amount: 100)
+        fault(.promote, at: 1_000, nodes: [0], amount: 100)
         for time in stride(from: 1_100.0, to: 15_000, by: 500) {
             acquire(1, at: time)
             then(.release, worker: 1, at: time + 100)
@@ -241,14 +241,14 @@ extension FaultSchedule {
         options.nodeTimeout = SimulationOptions.milliseconds(5_000)
         options.connectTimeout = SimulationOptions.milliseconds(5_000)
         options.watchesClocks = false
-        fault(.nodeErrors, at: 0, nodes: [2], for: 2_000, text: Self.errors[0])
+        fault(.fail, at: 0, nodes: [2], for: 2_000, text: Self.errors[0])
         acquire(0, at: 100)
-        fault(.nodePause, at: 2_900, nodes: [1], for: 3_300)
+        fault(.pauseNode, at: 2_900, nodes: [1], for: 3_300)
         fault(.partition, at: 2_900, nodes: [1], clients: [0], for: 20_000)
         acquire(1, at: 4_000)
         // If the rival saw the restart, it would take the node's grant back.
         fault(.partition, at: 4_050, nodes: [2], clients: [1], for: 20_000)
-        fault(.nodeKill, at: 4_100, nodes: [2], for: 100)
+        fault(.killNode, at: 4_100, nodes: [2], for: 100)
         then(.extend, worker: 0, at: 5_000)
     }
 
@@ -256,7 +256,7 @@ extension FaultSchedule {
     mutating func breakLock(inQuarantine: Bool) {
         script()
         acquire(0, at: 100, autoRenew: true)
-        if inQuarantine { fault(.nodeKill, at: 1_000, nodes: [0], for: 100) }
-        fault(.clientBreak, at: 2_000, clients: [1], for: 10)
+        if inQuarantine { fault(.killNode, at: 1_000, nodes: [0], for: 100) }
+        fault(.breakLock, at: 2_000, clients: [1], for: 10)
     }
 }

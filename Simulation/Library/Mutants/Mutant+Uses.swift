@@ -131,7 +131,7 @@ extension FaultSchedule {
         use(as: .kept)
         faults = stride(from: options.ttl / 4, to: healAt, by: Int(options.ttl * 3)).map { time in
             Fault(
-                .nodeKill, at: time / 1_000 * 1_000, nodes: Array(0..<options.nodes), for: options.ttl / 4_000 * 1_000)
+                .killNode, at: time / 1_000 * 1_000, nodes: Array(0..<options.nodes), for: options.ttl / 4_000 * 1_000)
         }
         endAt = max(endAt, lastFaultEnd + options.livenessBound)
     }
@@ -182,7 +182,7 @@ extension FaultSchedule {
         options.autoRenewing = 1_000
         options.hold = options.livenessBound * 4
         options.wait = options.livenessBound * 4
-        faults = [Fault(.clientCrash, at: options.ttl * 2 / 1_000 * 1_000, clients: [0])]
+        faults = [Fault(.killClient, at: options.ttl * 2 / 1_000 * 1_000, clients: [0])]
         healAt = options.livenessBound * 4
         endAt = healAt
     }

@@ -56,6 +56,6 @@ extension FaultSchedule {
         for index in faults.indices { faults[index].at += delay }
         for index in script.indices { script[index].at += delay }
         endAt += delay
-        faults.insert(Fault(.nodeWipe, at: 0, nodes: [options.nodes - 1], for: Format.millisecond), at: 0)
+        faults.insert(Fault(.restartWithoutData, at: 0, nodes: [options.nodes - 1], for: Format.millisecond), at: 0)
     }
 }

@@ -14,7 +14,7 @@ extension Fault {
         on node: Int, of counters: [Int64], among faults: [Fault], options: SimulationOptions
     ) -> Int64? {
         let wasJustWritten = faults.contains {
-            $0.kind == .nodeBadCounter && $0.nodes.contains(node) && $0.at <= end && end - $0.at < options.ttl
+            $0.kind == .setCounters && $0.nodes.contains(node) && $0.at <= end && end - $0.at < options.ttl
         }
         // Clients change a counter only if it is near the clocks' readings. A higher one may also be that of an earlier
         // fault.

@@ -1,88 +1,89 @@
 /// A fault: it begins at a given time, and usually ends after a while.
 package struct Fault: Hashable, Sendable {
-    package enum Kind: String, Hashable, Sendable, CaseIterable {
+    /// Named after its verb in ``FaultSyntax``, and after its subject if the verb has two meanings.
+    package enum Kind: Hashable, Sendable, CaseIterable {
         /// The process dies and is started again after `duration`.
-        case nodeKill = "node-kill"
+        case killNode
         /// The machine dies: connections end without notice, and everything that was not on the disk is lost.
-        case nodePowerLoss = "node-power-loss"
-        case nodePause = "node-pause"
+        case powerOff
+        case pauseNode
         /// Every command takes `amount` longer.
-        case nodeSlow = "node-slow"
+        case slow
         /// Every write takes `amount` longer, as on a slow disk.
-        case fsyncStall = "fsync-stall"
+        case slowDisk
         /// The node answers commands with the error `text`.
-        case nodeErrors = "node-errors"
+        case fail
         /// The node's wall clock is set forward or back by `amount`, permanently.
-        case nodeClockJump = "node-clock-jump"
+        case skewNode
         /// The node's clock is `amount` parts per billion off, for `duration`.
-        case nodeClockRate = "node-clock-rate"
+        case driftNode
         /// The node's wall clock jumps by `amount` and back, again and again, for `duration`.
-        case nodeClockStrobe = "node-clock-strobe"
+        case strobe
         /// All keys are deleted.
-        case nodeFlush = "node-flush"
-        /// One key is deleted to free memory.
-        case nodeEvict = "node-evict"
+        case flush
+        /// The key of the lock `amount` is deleted.
+        case delete
         /// A replica that is `amount` behind takes the node's place.
-        case nodeFailover = "node-failover"
+        case promote
         /// The node forgets its scripts.
-        case scriptFlush = "script-flush"
+        case flushScripts
         /// The process is paused: timers, replies and workers wait.
-        case clientPause = "client-pause"
+        case pauseClient
         /// The machine sleeps. A clock that counts suspend continues.
-        case clientSuspend = "client-suspend"
-        case clientCrash = "client-crash"
+        case suspend
+        case killClient
         /// The client is shut down in an orderly way. A new one is made after `duration`.
-        case clientShutdown = "client-shutdown"
+        case shutdown
         /// The client's wall clock jumps. Only the proposals of fencing tokens start from it; no guarantee may depend on
         /// it.
-        case clientClockJump = "client-clock-jump"
-        case clientClockRate = "client-clock-rate"
+        case skewClient
+        case driftClient
         /// Messages between `clients` and `nodes` take up to `amount` longer.
-        case linkDelay = "link-delay"
+        case delay
         /// Of 1000 messages between `clients` and `nodes`, `amount` are lost, and TCP sends them again.
-        case linkLoss = "link-loss"
+        case loss
         /// Connections between `clients` and `nodes` are reset. Data in flight may or may not arrive.
-        case linkReset = "link-reset"
+        case reset
         /// Nothing passes between `clients` and `nodes`, in one `direction` or in both.
         case partition
         /// The fencing counter `amount` is written into the node for all resources, and repaired after `duration`.
-        case nodeBadCounter = "node-bad-number"
+        case setCounters
         /// Fencing counters that are older than `amount` are deleted, as `redlock admin forget-counters` does.
-        case nodeForgetCounters = "node-forget-counters"
+        case forgetCounters
         /// The node's persistence changes to `text`, a ``SimulationOptions/Persistence``, and back after `duration`. If the
         /// node is down, the change applies at its next start.
-        case nodeSettings = "node-settings"
+        case persist
         /// The node's address leads to a replica that is `amount` behind. After `duration` the replica is promoted, and
         /// keeps its connections.
-        case nodeReplica = "node-replica"
+        case demote
         /// The node refuses INFO.
-        case nodeInfoDenied = "node-info-denied"
+        case hideInfo
         /// The node reaches its `maxmemory`: of 1000 commands, `amount` find too little memory. Then a key is evicted
         /// by the policy `text`, an ``EvictionPolicy``. If no key can be evicted, the command is refused if it needs
         /// memory. Reads and deletes still work.
-        case nodeMemory = "node-memory"
+        case evict
         /// The node's answer to INFO is malformed or wrong: `text` is a ``HandshakeDefect``.
-        case nodeHandshake = "node-handshake"
+        case garbleInfo
         /// The node's virtual machine is restored from a snapshot of its memory that is `amount` old. The process and
         /// its run id stay the same.
-        case nodeRestore = "node-restore"
+        case restore
         /// The client's virtual machine is stopped, with its boot clock and its wall clock. The wall clock is corrected
         /// `amount` after the machine runs again.
-        case clientStop = "client-stop"
+        case freeze
         /// An operator checks who holds the resource `amount`, and after `duration` takes the lock away from that
         /// holder by its owner ID, as `redlock break` does.
-        case clientBreak = "client-break"
+        case breakLock
         /// A replica that is `amount` behind takes the node's address. For `duration`, the old primary goes on answering the
         /// connections that it has.
-        case nodeDeposed = "node-deposed"
+        case switchover
         /// The process is down for `duration`, and returns with all its data.
-        case nodeRestart = "node-restart"
+        case restart
         /// The process is down for `duration`, and returns without any data.
-        case nodeWipe = "node-wipe"
+        case restartWithoutData
         /// The process dies. After `duration`, a replica that was `amount` behind takes its place.
-        case nodeSlowFailover = "node-slow-failover"
+        case failover
         /// New connections from `clients` to `nodes` get no answer. Open ones go on working.
-        case dialsFail = "dials-fail"
+        case blockDials
     }
 
     /// The eviction policy of a node at its `maxmemory`: the settings of Redis' `maxmemory-policy`.
@@ -163,9 +164,9 @@ extension [Fault] {
 extension Fault.Kind {
     /// Whether the node's process is down while the fault lasts.
     package var stopsNode: Bool {
-        [.nodeKill, .nodePowerLoss, .nodeRestart, .nodeWipe, .nodeSlowFailover].contains(self)
+        [.killNode, .powerOff, .restart, .restartWithoutData, .failover].contains(self)
     }
-    var pausesClient: Bool { [.clientPause, .clientSuspend, .clientStop].contains(self) }
+    var pausesClient: Bool { [.pauseClient, .suspend, .freeze].contains(self) }
 
     package enum Target: Sendable {
         case node
@@ -175,15 +176,15 @@ extension Fault.Kind {
 
     package var target: Target {
         switch self {
-        case .nodeKill, .nodePowerLoss, .nodePause, .nodeSlow, .fsyncStall, .nodeErrors, .nodeClockJump, .nodeClockRate,
-            .nodeClockStrobe, .nodeFlush, .nodeEvict, .nodeFailover, .scriptFlush, .nodeSettings, .nodeReplica,
-            .nodeInfoDenied, .nodeBadCounter, .nodeForgetCounters, .nodeMemory, .nodeHandshake, .nodeRestore,
-            .nodeDeposed, .nodeRestart, .nodeWipe, .nodeSlowFailover:
+        case .killNode, .powerOff, .pauseNode, .slow, .slowDisk, .fail, .skewNode, .driftNode,
+            .strobe, .flush, .delete, .promote, .flushScripts, .persist, .demote,
+            .hideInfo, .setCounters, .forgetCounters, .evict, .garbleInfo, .restore,
+            .switchover, .restart, .restartWithoutData, .failover:
             .node
-        case .clientStop, .clientPause, .clientSuspend, .clientCrash, .clientShutdown, .clientClockJump,
-            .clientClockRate, .clientBreak:
+        case .freeze, .pauseClient, .suspend, .killClient, .shutdown, .skewClient,
+            .driftClient, .breakLock:
             .client
-        case .linkDelay, .linkLoss, .linkReset, .partition, .dialsFail:
+        case .delay, .loss, .reset, .partition, .blockDials:
             .link
         }
     }
@@ -199,20 +200,20 @@ extension Fault.Kind {
 
     package var unit: Unit? {
         switch self {
-        case .nodeSlow, .fsyncStall, .nodeClockJump, .nodeClockStrobe, .nodeFailover, .nodeReplica, .clientClockJump,
-            .linkDelay, .nodeForgetCounters, .nodeRestore, .clientStop, .nodeDeposed, .nodeSlowFailover:
+        case .slow, .slowDisk, .skewNode, .strobe, .promote, .demote, .skewClient,
+            .delay, .forgetCounters, .restore, .freeze, .switchover, .failover:
             .time
-        case .nodeClockRate, .clientClockRate: .partsPerBillion
-        case .linkLoss, .nodeMemory: .perMille
-        case .nodeEvict, .clientBreak: .resource
-        case .nodeBadCounter: .fencingCounter
+        case .driftNode, .driftClient: .partsPerBillion
+        case .loss, .evict: .perMille
+        case .delete, .breakLock: .resource
+        case .setCounters: .fencingCounter
         default: nil
         }
     }
 
     var mayBeNegative: Bool {
         switch self {
-        case .nodeClockJump, .nodeClockStrobe, .clientClockJump, .nodeClockRate, .clientClockRate: true
+        case .skewNode, .strobe, .skewClient, .driftNode, .driftClient: true
         default: false
         }
     }
@@ -220,8 +221,8 @@ extension Fault.Kind {
     /// Whether the fault has no duration.
     var isInstant: Bool {
         switch self {
-        case .nodeClockJump, .nodeFlush, .nodeEvict, .nodeFailover, .scriptFlush, .clientClockJump, .linkReset,
-            .nodeForgetCounters, .nodeRestore:
+        case .skewNode, .flush, .delete, .promote, .flushScripts, .skewClient, .reset,
+            .forgetCounters, .restore:
             true
         default: false
         }

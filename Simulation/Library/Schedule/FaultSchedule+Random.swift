@@ -69,8 +69,8 @@ extension FaultSchedule {
         if !profile.breaksClocks {
             for index in faults.indices {
                 switch faults[index].kind {
-                case .nodeClockJump: faults[index].amount = max(-abs(faults[index].amount), -options.ttl)
-                case .nodeClockRate, .clientClockRate:
+                case .skewNode: faults[index].amount = max(-abs(faults[index].amount), -options.ttl)
+                case .driftNode, .driftClient:
                     faults[index].amount = min(max(faults[index].amount, -options.allowedRate), options.allowedRate)
                 default: break
                 }
@@ -81,8 +81,8 @@ extension FaultSchedule {
         for index in faults.indices { restrictEviction(of: index, profile: profile) }
         options.keepContracts(profile)
         // Only one node may have bad counters, the first that was drawn. A majority with bad counters is not tolerated.
-        let bad = faults.first { $0.kind == .nodeBadCounter }?.nodes.first.map { [$0] }
-        for index in faults.indices where faults[index].kind == .nodeBadCounter {
+        let bad = faults.first { $0.kind == .setCounters }?.nodes.first.map { [$0] }
+        for index in faults.indices where faults[index].kind == .setCounters {
             faults[index].nodes = bad ?? [0]
             // A bad counter is corrected only after the TTL. After a shorter fault it would stay.
             faults[index].duration = max(faults[index].duration, options.ttl)
@@ -93,7 +93,7 @@ extension FaultSchedule {
 
     /// Turns eviction off, unless the profile loses keys.
     private mutating func restrictEviction(of index: Int, profile: Profile) {
-        guard faults[index].kind == .nodeMemory, !profile.forgets else { return }
+        guard faults[index].kind == .evict, !profile.forgets else { return }
         faults[index].text = Fault.EvictionPolicy.noEviction.rawValue
     }
 
@@ -113,11 +113,11 @@ extension FaultSchedule {
         fault.amount = amount(of: kind, profile: profile, using: &random)
         if kind.unit == .time { fault.amount = Self.microseconds(fault.amount) }
         // With fewer than three nodes no node may fail, so none may have a bad counter.
-        if kind == .nodeBadCounter, options.nodes < 3 { return }
-        if kind == .nodeErrors { fault.text = random.choose(Self.errors) }
-        if kind == .nodeSettings { fault.text = random.choose(Self.settings).rawValue }
-        if kind == .nodeMemory { fault.text = random.choose(Fault.EvictionPolicy.allCases).rawValue }
-        if kind == .nodeHandshake { fault.text = random.choose(Fault.HandshakeDefect.allCases).rawValue }
+        if kind == .setCounters, options.nodes < 3 { return }
+        if kind == .fail { fault.text = random.choose(Self.errors) }
+        if kind == .persist { fault.text = random.choose(Self.settings).rawValue }
+        if kind == .evict { fault.text = random.choose(Fault.EvictionPolicy.allCases).rawValue }
+        if kind == .garbleInfo { fault.text = random.choose(Fault.HandshakeDefect.allCases).rawValue }
         if kind == .partition { fault.direction = random.choose([.both, .both, .toNode, .toClient]) }
         faults.append(fault)
     }
@@ -142,34 +142,34 @@ extension FaultSchedule {
 
     func amount(of kind: Fault.Kind, profile: Profile, using random: inout Randomness) -> Int64 {
         switch kind {
-        case .nodeSlow, .fsyncStall, .linkDelay:
+        case .slow, .slowDisk, .delay:
             return random.logarithmic(SimulationOptions.milliseconds(1) / 10...options.nodeTimeout * 4)
-        case .nodeClockJump, .nodeClockStrobe:
+        case .skewNode, .strobe:
             // Only the TTL matters, so the size stays near it.
             let size = random.logarithmic(
                 SimulationOptions.milliseconds(11)...max(options.ttl * 4, SimulationOptions.milliseconds(100)))
             // A jump back costs only availability; a jump forward breaks an assumption.
             return profile.breaksClocks && random.chance(perMille: 700) ? size : -min(size, options.ttl)
-        case .clientClockJump:
+        case .skewClient:
             let size = random.logarithmic(
                 SimulationOptions.milliseconds(11)...SimulationOptions.milliseconds(300_000_000))
             return random.chance(perMille: 500) ? size : -size
-        case .nodeClockRate, .clientClockRate:
+        case .driftNode, .driftClient:
             let beyond = profile.breaksClocks && random.chance(perMille: 300)
             let limit = options.allowedRate * (beyond ? 20 : 1)
             return random.within(-min(limit, 500_000_000)...limit)
-        case .nodeMemory: return random.chance(perMille: 400) ? 1_000 : random.within(50...900)
-        case .clientStop:
+        case .evict: return random.chance(perMille: 400) ? 1_000 : random.within(50...900)
+        case .freeze:
             // The wall clock is corrected at once, a moment later, or not in this run.
             return random.choose([
                 0, 0, 0, SimulationOptions.milliseconds(random.within(1...2_000)), Self.neverCorrected,
             ])
-        case .nodeFailover, .nodeReplica, .nodeRestore, .nodeDeposed:
+        case .promote, .demote, .restore, .switchover:
             return random.logarithmic(SimulationOptions.milliseconds(1)...options.ttl * 2)
-        case .nodeBadCounter: return random.choose(Self.badCounters)
-        case .nodeForgetCounters: return random.logarithmic(SimulationOptions.milliseconds(1)...options.ttl * 4)
-        case .nodeEvict, .clientBreak: return random.below(Int64(options.resources))
-        case .linkLoss: return random.within(5...400)
+        case .setCounters: return random.choose(Self.badCounters)
+        case .forgetCounters: return random.logarithmic(SimulationOptions.milliseconds(1)...options.ttl * 4)
+        case .delete, .breakLock: return random.below(Int64(options.resources))
+        case .loss: return random.within(5...400)
         default: return 0
         }
     }
@@ -179,11 +179,11 @@ extension FaultSchedule {
     private mutating func respectContract(_ index: Int) {
         if options.toleratesAmnesia { return }
         switch (faults[index].kind, options.persistence) {
-        case (.nodeKill, .snapshot), (.nodeKill, .none): break
-        case (.nodePowerLoss, let persistence) where persistence != .aofAlways: break
+        case (.killNode, .snapshot), (.killNode, .none): break
+        case (.powerOff, let persistence) where persistence != .aofAlways: break
         default: return
         }
-        let setBack = faults.reduce(0) { $1.kind == .nodeClockJump ? $0 - min(0, $1.amount) : $0 }
+        let setBack = faults.reduce(0) { $1.kind == .skewNode ? $0 - min(0, $1.amount) : $0 }
         faults[index].duration = options.ttl + options.ttl / 5 + SimulationOptions.milliseconds(10) + setBack
     }
 

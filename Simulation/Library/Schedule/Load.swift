@@ -41,10 +41,10 @@ package struct Load: Hashable, Sendable {
     package func arrivals(in schedule: FaultSchedule) -> [Arrivals] {
         let options = schedule.options
         var arrivals = Array(repeating: Arrivals(repeats: interval == nil), count: options.workers)
-        let crashes = schedule.faults.filter { $0.kind == .clientCrash && interval != nil }
+        let crashes = schedule.faults.filter { $0.kind == .killClient && interval != nil }
         var counts = Array(repeating: 0, count: options.clients)
         for (index, request) in requests(in: schedule).enumerated() {
-            let running = counts.indices.filter { crashes.inForce(.clientCrash, on: $0, at: request.at) == nil }
+            let running = counts.indices.filter { crashes.inForce(.killClient, on: $0, at: request.at) == nil }
             guard !running.isEmpty else { continue }
             let client = running[index % running.count]
             let worker = client * options.workersPerClient + counts[client] % options.workersPerClient

@@ -26,26 +26,26 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
     /// The kinds of faults. A seed may leave out each of them.
     var kinds: [Fault.Kind] {
         let tolerated: [Fault.Kind] = [
-            .nodeKill, .nodePowerLoss, .nodePause, .nodeSlow, .fsyncStall, .nodeErrors, .scriptFlush, .clientPause,
-            .clientSuspend, .clientCrash, .clientShutdown, .clientClockJump, .linkDelay, .linkLoss, .linkReset,
-            .partition, .nodeClockRate, .clientClockRate, .nodeClockJump, .nodeBadCounter,
-            .nodeForgetCounters, .nodeInfoDenied, .nodeMemory, .nodeHandshake,
+            .killNode, .powerOff, .pauseNode, .slow, .slowDisk, .fail, .flushScripts, .pauseClient,
+            .suspend, .killClient, .shutdown, .skewClient, .delay, .loss, .reset,
+            .partition, .driftNode, .driftClient, .skewNode, .setCounters,
+            .forgetCounters, .hideInfo, .evict, .garbleInfo,
         ]
-        let clock: [Fault.Kind] = [.nodeClockStrobe, .clientStop]
+        let clock: [Fault.Kind] = [.strobe, .freeze]
         let amnesia: [Fault.Kind] = [
-            .nodeFlush, .nodeEvict, .nodeFailover, .nodeSettings, .nodeReplica, .nodeRestore, .nodeDeposed, .dialsFail,
+            .flush, .delete, .promote, .persist, .demote, .restore, .switchover, .blockDials,
         ]
         return switch self {
         case .tolerated, .fencing: tolerated
-        case .modes, .stores: tolerated + [.nodeFailover, .nodeDeposed]
+        case .modes, .stores: tolerated + [.promote, .switchover]
         case .restarts:
             [
-                .nodeKill, .nodeFailover, .nodeReplica, .nodeDeposed, .nodePowerLoss, .clientPause, .partition,
-                .dialsFail,
+                .killNode, .promote, .demote, .switchover, .powerOff, .pauseClient, .partition,
+                .blockDials,
             ]
-        case .operators: tolerated + [.clientBreak]
+        case .operators: tolerated + [.breakLock]
         // The new nodes do not know tokens that are ahead of the clocks, until the lock is acquired on them.
-        case .rollout: tolerated.filter { ![.nodeBadCounter, .nodeForgetCounters, .clientClockJump].contains($0) }
+        case .rollout: tolerated.filter { ![.setCounters, .forgetCounters, .skewClient].contains($0) }
         case .clock: tolerated + clock
         case .amnesia: tolerated + amnesia
         case .chaos: tolerated + clock + amnesia

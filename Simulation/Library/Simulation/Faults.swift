@@ -24,7 +24,7 @@ struct Faults: Sendable {
         timeline.record(.faultBegan(index))
         if fault.duration > 0 { timeline.add(.faultEnd, subject: index, at: fault.end) }
         switch fault.kind.target {
-        case .node where fault.kind == .nodeClockStrobe:
+        case .node where fault.kind == .strobe:
             timeline.add(.strobe, subject: index, number: 0, at: timeline.now)
         case .node:
             for node in fault.nodes {
@@ -79,10 +79,10 @@ extension Faults {
         _ fault: Fault, link: Int, network: inout Network, cluster: inout Cluster, timeline: inout Timeline
     ) {
         switch fault.kind {
-        case .linkDelay: network.links[link].extraDelay += fault.amount
-        case .linkLoss: network.links[link].loss += fault.amount
-        case .linkReset: cluster.reset(link, network: &network, timeline: &timeline)
-        case .dialsFail: network.links[link].blocksDials += 1
+        case .delay: network.links[link].extraDelay += fault.amount
+        case .loss: network.links[link].loss += fault.amount
+        case .reset: cluster.reset(link, network: &network, timeline: &timeline)
+        case .blockDials: network.links[link].blocksDials += 1
         case .partition: network.block(link, direction: fault.direction)
         default: preconditionFailure("\(fault.kind) is no fault of a link")
         }
@@ -90,9 +90,9 @@ extension Faults {
 
     private func end(_ fault: Fault, link: Int, network: inout Network, timeline: inout Timeline) {
         switch fault.kind {
-        case .linkDelay: network.links[link].extraDelay -= fault.amount
-        case .linkLoss: network.links[link].loss -= fault.amount
-        case .dialsFail: network.links[link].blocksDials -= 1
+        case .delay: network.links[link].extraDelay -= fault.amount
+        case .loss: network.links[link].loss -= fault.amount
+        case .blockDials: network.links[link].blocksDials -= 1
         case .partition: network.unblock(link, direction: fault.direction, timeline: &timeline)
         default: break
         }
@@ -107,16 +107,16 @@ extension Faults {
         timeline: inout Timeline
     ) {
         switch fault.kind {
-        case .clientBreak:
+        case .breakLock:
             let resource = Int(fault.amount) % cluster.options.resources
             clients.processes[client].inspected = cluster.owner(of: resource, at: timeline.now).map { (resource, $0) }
-        case .clientPause: clients.pause(client, timeline: &timeline)
-        case .clientSuspend: clients.suspend(client, timeline: &timeline)
-        case .clientStop: clients.stopMachine(client, timeline: &timeline)
-        case .clientCrash: clients.crash(client, network: &network, timeline: &timeline)
-        case .clientShutdown: clients.shutDown(client, network: &network, timeline: &timeline)
-        case .clientClockJump: clients.stepClock(of: client, by: fault.amount, timeline: &timeline)
-        case .clientClockRate: clients.setRate(of: client, to: fault.amount, timeline: &timeline)
+        case .pauseClient: clients.pause(client, timeline: &timeline)
+        case .suspend: clients.suspend(client, timeline: &timeline)
+        case .freeze: clients.stopMachine(client, timeline: &timeline)
+        case .killClient: clients.crash(client, network: &network, timeline: &timeline)
+        case .shutdown: clients.shutDown(client, network: &network, timeline: &timeline)
+        case .skewClient: clients.stepClock(of: client, by: fault.amount, timeline: &timeline)
+        case .driftClient: clients.setRate(of: client, to: fault.amount, timeline: &timeline)
         default: preconditionFailure("\(fault.kind) is no fault of a client")
         }
     }
@@ -126,13 +126,13 @@ extension Faults {
     ) {
         let other = faults.inForce(fault.kind, on: client, at: fault.end)
         switch fault.kind {
-        case .clientBreak: clients.breakLock(client, network: &network, timeline: &timeline)
-        case .clientPause, .clientSuspend: clients.resume(client, network: &network, timeline: &timeline)
-        case .clientStop:
+        case .breakLock: clients.breakLock(client, network: &network, timeline: &timeline)
+        case .pauseClient, .suspend: clients.resume(client, network: &network, timeline: &timeline)
+        case .freeze:
             clients.startMachine(client, wallIsRightAfter: fault.amount, network: &network, timeline: &timeline)
-        case .clientCrash where other != nil: break
-        case .clientCrash, .clientShutdown: clients.restart(client, network: &network, timeline: &timeline)
-        case .clientClockRate:
+        case .killClient where other != nil: break
+        case .killClient, .shutdown: clients.restart(client, network: &network, timeline: &timeline)
+        case .driftClient:
             clients.setRate(of: client, to: other?.amount ?? options.clockRate(ofClient: client), timeline: &timeline)
         default: break
         }
@@ -146,43 +146,43 @@ extension Faults {
         _ fault: Fault, node: Int, network: inout Network, cluster: inout Cluster, timeline: inout Timeline
     ) {
         switch fault.kind {
-        case .nodeKill: cluster.stop(node, power: .down, network: &network, timeline: &timeline)
-        case .nodeRestart, .nodeWipe, .nodeSlowFailover:
+        case .killNode: cluster.stop(node, power: .down, network: &network, timeline: &timeline)
+        case .restart, .restartWithoutData, .failover:
             cluster.stop(node, for: fault, network: &network, timeline: &timeline)
-        case .nodePowerLoss: cluster.stop(node, power: .dark, network: &network, timeline: &timeline)
-        case .nodePause:
+        case .powerOff: cluster.stop(node, power: .dark, network: &network, timeline: &timeline)
+        case .pauseNode:
             cluster.nodes[node].pauses += 1
             timeline.record(.nodePaused(node, true))
-        case .nodeSlow: cluster.nodes[node].serviceTime += fault.amount
-        case .fsyncStall: cluster.nodes[node].fsyncTime += fault.amount
-        case .nodeErrors: cluster.nodes[node].stored.errors.append(fault.text)
-        case .nodeClockJump: cluster.stepClock(of: node, by: fault.amount, timeline: &timeline)
-        case .nodeClockRate: cluster.setRate(of: node, to: fault.amount, timeline: &timeline)
-        case .nodeFlush: cluster.flush(node, timeline: &timeline)
-        case .nodeEvict:
+        case .slow: cluster.nodes[node].serviceTime += fault.amount
+        case .slowDisk: cluster.nodes[node].fsyncTime += fault.amount
+        case .fail: cluster.nodes[node].stored.errors.append(fault.text)
+        case .skewNode: cluster.stepClock(of: node, by: fault.amount, timeline: &timeline)
+        case .driftNode: cluster.setRate(of: node, to: fault.amount, timeline: &timeline)
+        case .flush: cluster.flush(node, timeline: &timeline)
+        case .delete:
             cluster.loseKeys(node, timeline: &timeline) { node, time in
                 node.change(at: time) { $0.forgetWithCounter(Int(fault.amount) % $0.keys.count) }
             }
-        case .nodeFailover:
+        case .promote:
             cluster.replace(node, lag: fault.amount, timeline: &timeline)
             network.closeAll(of: node, timeline: &timeline)
             cluster.nodes[node].wasPromoted = true
-        case .nodeReplica:
+        case .demote:
             cluster.replace(node, lag: fault.amount, timeline: &timeline)
             network.closeAll(of: node, timeline: &timeline)
             cluster.nodes[node].stored.isReplica = true
             timeline.record(.nodeIsReplica(node, true))
-        case .nodeDeposed: cluster.depose(node, lag: fault.amount, network: &network, timeline: &timeline)
-        case .nodeSettings:
+        case .switchover: cluster.depose(node, lag: fault.amount, network: &network, timeline: &timeline)
+        case .persist:
             cluster.setPersistence(
                 of: node, to: SimulationOptions.Persistence(rawValue: fault.text) ?? .none, timeline: &timeline)
-        case .nodeInfoDenied: cluster.nodes[node].silences += 1
-        case .nodeMemory: cluster.limitMemory(node, shortage: shortage(of: fault), timeline: &timeline)
-        case .nodeHandshake: cluster.nodes[node].handshakeDefects.append(handshakeDefect(of: fault))
-        case .nodeRestore: cluster.restoreMachine(node, age: fault.amount, network: &network, timeline: &timeline)
-        case .scriptFlush: cluster.nodes[node].stored.flushScripts()
-        case .nodeBadCounter: cluster.nodes[node].change(at: timeline.now) { $0.raiseCounters(to: fault.amount) }
-        case .nodeForgetCounters: cluster.nodes[node].forgetCounters(olderThan: fault.amount, at: timeline.now)
+        case .hideInfo: cluster.nodes[node].silences += 1
+        case .evict: cluster.limitMemory(node, shortage: shortage(of: fault), timeline: &timeline)
+        case .garbleInfo: cluster.nodes[node].handshakeDefects.append(handshakeDefect(of: fault))
+        case .restore: cluster.restoreMachine(node, age: fault.amount, network: &network, timeline: &timeline)
+        case .flushScripts: cluster.nodes[node].stored.flushScripts()
+        case .setCounters: cluster.nodes[node].change(at: timeline.now) { $0.raiseCounters(to: fault.amount) }
+        case .forgetCounters: cluster.nodes[node].forgetCounters(olderThan: fault.amount, at: timeline.now)
         default: preconditionFailure("\(fault.kind) is no fault of a node")
         }
     }
@@ -191,27 +191,27 @@ extension Faults {
         _ fault: Fault, node: Int, network: inout Network, cluster: inout Cluster, timeline: inout Timeline
     ) {
         switch fault.kind {
-        case .nodeKill, .nodePowerLoss, .nodeRestart, .nodeWipe, .nodeSlowFailover:
+        case .killNode, .powerOff, .restart, .restartWithoutData, .failover:
             cluster.restart(node, after: fault.kind, network: &network, timeline: &timeline)
-        case .nodePause:
+        case .pauseNode:
             cluster.nodes[node].pauses -= 1
             timeline.record(.nodePaused(node, false))
             if cluster.nodes[node].pauses == 0 { network.deliverWaiting(toNode: node, timeline: &timeline) }
-        case .nodeSlow: cluster.nodes[node].serviceTime -= fault.amount
-        case .fsyncStall: cluster.nodes[node].fsyncTime -= fault.amount
-        case .nodeErrors: cluster.nodes[node].stored.errors.removeFirst(where: { $0 == fault.text })
-        case .nodeBadCounter: cluster.correctCounters(node, after: fault, among: faults, timeline: &timeline)
-        case .nodeReplica: cluster.promote(node, timeline: &timeline)
-        case .nodeDeposed: cluster.endDeposed(node, network: &network, timeline: &timeline)
-        case .nodeSettings: cluster.setPersistence(of: node, to: options.persistence, timeline: &timeline)
-        case .nodeInfoDenied: cluster.nodes[node].silences -= 1
-        case .nodeMemory:
+        case .slow: cluster.nodes[node].serviceTime -= fault.amount
+        case .slowDisk: cluster.nodes[node].fsyncTime -= fault.amount
+        case .fail: cluster.nodes[node].stored.errors.removeFirst(where: { $0 == fault.text })
+        case .setCounters: cluster.correctCounters(node, after: fault, among: faults, timeline: &timeline)
+        case .demote: cluster.promote(node, timeline: &timeline)
+        case .switchover: cluster.endDeposed(node, network: &network, timeline: &timeline)
+        case .persist: cluster.setPersistence(of: node, to: options.persistence, timeline: &timeline)
+        case .hideInfo: cluster.nodes[node].silences -= 1
+        case .evict:
             let shortage = shortage(of: fault)
             cluster.nodes[node].shortages.removeFirst(where: { $0 == shortage })
-        case .nodeHandshake:
+        case .garbleInfo:
             let defect = handshakeDefect(of: fault)
             cluster.nodes[node].handshakeDefects.removeFirst(where: { $0 == defect })
-        case .nodeClockRate:
+        case .driftNode:
             let other = faults.inForce(fault.kind, on: node, at: fault.end)
             cluster.setRate(of: node, to: other?.amount ?? options.clockRate(ofNode: node), timeline: &timeline)
         default: break

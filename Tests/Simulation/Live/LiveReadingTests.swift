@@ -94,7 +94,7 @@ struct LiveReadingTests {
         func verdict(lostAt: Int64, survivors: [Int] = [], isPaused: Bool = true) -> Verdict {
             var story = Story()
             story.schedule.options = SimulationOptions()
-            if isPaused { story.schedule.faults = [Fault(.clientPause, at: 0, clients: [0], for: Self.time(9_000))] }
+            if isPaused { story.schedule.faults = [Fault(.pauseClient, at: 0, clients: [0], for: Self.time(9_000))] }
             story.attempt("a", client: 0, at: 3_995)
             story.report(.granted, client: 0, at: 4_000, value: 33_000)
             story.key("a", nodes: survivors, at: 4_010)

@@ -9,7 +9,7 @@ struct ObstacleTests {
     @Test(
         "a schedule with an impossible fault is refused, and the error names the fault",
         arguments: [
-            (Fault.Kind.clientStop, ""), (.nodeHandshake, "no-run-id"), (.nodeRestore, ""), (.nodeMemory, "noeviction"),
+            (Fault.Kind.freeze, ""), (.garbleInfo, "no-run-id"), (.restore, ""), (.evict, "noeviction"),
         ])
     func refused(kind: Fault.Kind, text: String) {
         var schedule = FaultSchedule(seed: 1)
@@ -23,7 +23,7 @@ struct ObstacleTests {
     @Test("a fault that takes all memory can run on a real server")
     func allMemory() {
         var schedule = FaultSchedule(seed: 1)
-        var fault = Fault(.nodeMemory, at: 0, nodes: [0]).with(amount: 1_000)
+        var fault = Fault(.evict, at: 0, nodes: [0]).with(amount: 1_000)
         fault.text = Fault.EvictionPolicy.volatileLRU.rawValue
         schedule.faults = [fault]
         #expect(schedule.obstacle == nil)

@@ -163,6 +163,6 @@ struct WireTests {
             #expect(schedule.faults.contains { part.contains($0.at) })
         }
         #expect(
-            !schedule.faults.contains { $0.kind == .nodeClockJump && $0.amount > 0 }, "nothing that is not tolerated")
+            !schedule.faults.contains { $0.kind == .skewNode && $0.amount > 0 }, "nothing that is not tolerated")
     }
 }

@@ -87,7 +87,7 @@ struct NoOrphans: Monitor {
             // The release may have been undone by a restart, or gone to a deposed primary.
             run.hasKey(of: number, on: $0, at: run.now)
                 && run.nodes[$0].staleKeyAt < attempt.start
-                && run.lastFault([.nodeDeposed], on: $0, during: attempt.start...run.now) == nil
+                && run.lastFault([.switchover], on: $0, during: attempt.start...run.now) == nil
         }
         findings.expect(
             orphans.isEmpty, .orphanKey,

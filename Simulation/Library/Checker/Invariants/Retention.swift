@@ -40,7 +40,7 @@ struct Retention: Monitor {
                 run.nodes[$0].staleKeyAt < since && !run.mayExpireEarly($0, for: lease.client)
             }
             && run.faults.allSatisfy {
-                $0.at > run.now || $0.end < since || [.nodeKill, .nodeFailover].contains($0.kind)
+                $0.at > run.now || $0.end < since || [.killNode, .promote].contains($0.kind)
             }
     }
 
