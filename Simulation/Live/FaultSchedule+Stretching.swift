@@ -104,7 +104,11 @@ extension Fault {
         case .restore: "a process cannot be restored from a snapshot"
         case .evict where amount < 1_000:
             "a real server is out of memory for all commands or for none"
-        default: nil
+        case .killNode, .powerOff, .restart, .restartWithoutData, .failover, .promote, .demote, .pauseNode, .slow,
+            .slowDisk, .fail, .skewNode, .strobe, .driftNode, .flush, .delete, .persist, .hideInfo, .evict,
+            .flushScripts, .setCounters, .forgetCounters, .pauseClient, .suspend, .killClient, .shutdown, .skewClient,
+            .delay, .loss, .reset, .partition:
+            nil
         }
     }
 }

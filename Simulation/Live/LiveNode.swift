@@ -304,11 +304,8 @@ final class LiveNode: @unchecked Sendable {
         }
     }
 
-    /// Makes the server so short of memory, for a moment, that it evicts all the keys that it can.
-    func evict() {
-        configure("maxmemory-policy", value: "allkeys-random")
-        configure("maxmemory", value: "1")
-        setMemory()
+    func deleteKey(of resource: Int) {
+        current.command("DEL", LiveKeys.key(of: resource))
     }
 
     /// The URL for a client of the node, through a proxy on this port.

@@ -66,21 +66,13 @@ extension LiveRun {
         recordLateness(fault.at)
         tally.countFault()
         history.add(LiveRecord(.faultBegan(index), at: MachineClock.now()))
-        switch fault.kind.target {
-        case .node: for node in fault.nodes { onNode(node) { [self] in try begin(fault, node: node) } }
-        case .client: for client in fault.clients { onClient(client) { [self] in try begin(fault, client: client) } }
-        case .link: forEachLink(of: fault) { begin(fault, proxy: $0, node: $1) }
-        }
+        inject(fault)
     }
 
     private func end(_ index: Int) {
         let fault = schedule.faults[index]
         recordLateness(fault.end)
-        switch fault.kind.target {
-        case .node: for node in fault.nodes { onNode(node) { [self] in try end(fault, node: node) } }
-        case .client: for client in fault.clients { onClient(client) { [self] in try end(fault, client: client) } }
-        case .link: forEachLink(of: fault) { end(fault, proxy: $0, node: $1) }
-        }
+        lift(fault)
         history.add(LiveRecord(.faultEnded(index), at: MachineClock.now()))
     }
 
@@ -106,95 +98,159 @@ extension LiveRun {
         history.add(LiveRecord(.node(node, text), at: MachineClock.now()))
     }
 
-    // MARK: Nodes
+    // MARK: Effects
 
-    private func begin(_ fault: Fault, node: Int) throws {
-        switch fault.kind {
-        case .killNode:
-            nodes[node].kill(losingPower: false)
-            trace(node, text: "killed")
-        case .restart: nodes[node].shutDown()
-        case .restartWithoutData:
-            recordKeyLoss(of: node, isSeen: true)
-            recordCounterLoss(of: node)
-            nodes[node].wipe()
-        // Until the end of the fault, the proxies lead to the dead primary.
-        case .failover: nodes[node].failOver(promoting: false)
-        case .powerOff:
-            // Clients must not notice the loss of power: the proxy holds back the end of the connections.
-            for client in clients { client.proxy.block(node) }
-            nodes[node].kill(losingPower: true)
-            trace(node, text: "without power")
-        case .pauseNode: nodes[node].pause()
-        case .slow: for client in clients { client.proxy.change(node) { $0.service += fault.amount } }
-        case .slowDisk: nodes[node].stallSync(by: fault.amount)
-        case .fail: nodes[node].beginErrors(fault.text)
-        case .skewNode, .strobe: jump(node, by: fault.amount)
-        case .driftNode: setRate(of: node, to: fault.amount)
-        case .flush:
-            recordKeyLoss(of: node, isSeen: options.store(ofNode: node) == .redis)
-            recordCounterLoss(of: node)
-            nodes[node].flush()
-        case .delete:
-            recordKeyLoss(of: node, isSeen: false)
-            recordCounterLoss(of: node)
-            nodes[node].evict()
-        case .promote, .demote:
-            recordKeyLoss(of: node, isSeen: true)
-            recordCounterLoss(of: node)
-            nodes[node].failOver(promoting: fault.kind == .promote)
-            routeClients(to: node)
-            trace(node, text: "a replica took its place")
-        case .persist:
-            nodes[node].setPersistence(SimulationOptions.Persistence(rawValue: fault.text) ?? .none)
-            trace(node, text: "keeps keys as \(fault.text) does")
-        case .hideInfo: nodes[node].setInfoDenied(true)
-        case .evict:
-            let policy = Fault.EvictionPolicy(rawValue: fault.text) ?? .noEviction
-            if policy != .noEviction { recordKeyLoss(of: node, isSeen: false) }
-            if policy.evictsCounters { recordCounterLoss(of: node) }
-            nodes[node].beginShortage(policy)
-        case .flushScripts: nodes[node].flushScripts()
-        case .setCounters: nodes[node].raiseCounters(to: fault.amount, resources: options.resources)
-        case .forgetCounters: nodes[node].forgetCounters(olderThan: fault.amount)
-        default: break
+    private func onNodes(of fault: Fault, _ body: @escaping (LiveNode) throws -> Void) {
+        for node in fault.nodes { onNode(node) { [self] in try body(nodes[node]) } }
+    }
+
+    private func onClients(of fault: Fault, _ body: @escaping (LiveClient) throws -> Void) {
+        for client in fault.clients { onClient(client) { [self] in try body(clients[client]) } }
+    }
+
+    private func onLinks(of fault: Fault, _ body: (LinkProxy, _ node: Int) -> Void) {
+        for client in fault.clients {
+            for node in fault.nodes { body(clients[client].proxy, node) }
         }
     }
 
-    private func end(_ fault: Fault, node: Int) throws {
+    private func inject(_ fault: Fault) {
+        switch fault.kind {
+        case .killNode, .powerOff: onNodes(of: fault) { self.kill($0, losingPower: fault.kind == .powerOff) }
+        case .restart: onNodes(of: fault) { $0.shutDown() }
+        case .restartWithoutData:
+            onNodes(of: fault) { node in
+                self.recordDataLoss(of: node.index)
+                node.wipe()
+            }
+        // Until the end of the fault, the proxies lead to the dead primary.
+        case .failover: onNodes(of: fault) { $0.failOver(promoting: false) }
+        case .promote, .demote: onNodes(of: fault) { self.replace($0, promoting: fault.kind == .promote) }
+        case .pauseNode: onNodes(of: fault) { $0.pause() }
+        case .slow: onNodes(of: fault) { self.slowDown($0, by: fault.amount) }
+        case .slowDisk: onNodes(of: fault) { $0.stallSync(by: fault.amount) }
+        case .fail: onNodes(of: fault) { $0.beginErrors(fault.text) }
+        case .skewNode, .strobe: onNodes(of: fault) { self.jump($0.index, by: fault.amount) }
+        case .driftNode: onNodes(of: fault) { self.setRate(of: $0.index, to: fault.amount) }
+        case .flush:
+            onNodes(of: fault) { node in
+                self.recordDataLoss(of: node.index)
+                node.flush()
+            }
+        case .delete:
+            onNodes(of: fault) { node in
+                self.recordKeyLoss(of: node.index, isSeen: false)
+                node.deleteKey(of: Int(fault.amount) % self.options.resources)
+            }
+        case .persist:
+            onNodes(of: fault) { node in
+                node.setPersistence(SimulationOptions.Persistence(rawValue: fault.text) ?? .none)
+                self.trace(node.index, text: "keeps keys as \(fault.text) does")
+            }
+        case .hideInfo: onNodes(of: fault) { $0.setInfoDenied(true) }
+        case .evict: onNodes(of: fault) { self.beginShortage(on: $0, policy: fault.evictionPolicy) }
+        case .flushScripts: onNodes(of: fault) { $0.flushScripts() }
+        case .setCounters: onNodes(of: fault) { $0.raiseCounters(to: fault.amount, resources: self.options.resources) }
+        case .forgetCounters: onNodes(of: fault) { $0.forgetCounters(olderThan: fault.amount) }
+
+        case .pauseClient, .suspend: onClients(of: fault) { $0.pause() }
+        case .killClient: onClients(of: fault) { $0.kill() }
+        case .shutdown: onClients(of: fault) { $0.beginShutdown() }
+        case .skewClient: onClients(of: fault) { self.skew($0, by: fault.amount) }
+
+        case .delay: onLinks(of: fault) { proxy, node in proxy.change(node) { $0.extraDelay += fault.amount } }
+        case .loss: onLinks(of: fault) { proxy, node in proxy.change(node) { $0.loss += fault.amount } }
+        case .reset: onLinks(of: fault) { proxy, node in proxy.reset(node) }
+        case .partition: onLinks(of: fault) { proxy, node in proxy.block(node, direction: fault.direction) }
+
+        case .freeze, .driftClient, .switchover, .blockDials, .breakLock, .garbleInfo, .restore:
+            fail(LiveError("\"\(fault.sentence)\" cannot be run for real"))
+        }
+    }
+
+    private func lift(_ fault: Fault) {
         switch fault.kind {
         case .killNode, .powerOff, .restart, .restartWithoutData:
-            let losesPower = fault.kind == .powerOff
-            // Before the server is up. From its first answer on, other clients can get the keys that it lost.
-            try nodes[node].restart { away in
-                trace(node, text: "up")
-                if nodes[node].wasReplaced || nodes[node].forgets(losingPower: losesPower) {
-                    let hadKeys = away < options.ttl + options.ttl / 10
-                    if hadKeys { recordKeyLoss(of: node, isSeen: true) }
-                    recordCounterLoss(of: node)
-                }
-            }
-            if losesPower { for client in clients { client.proxy.unblock(node) } }
-        case .pauseNode: nodes[node].resume()
-        case .slow: for client in clients { client.proxy.change(node) { $0.service -= fault.amount } }
-        case .slowDisk: nodes[node].stallSync(by: -fault.amount)
-        case .fail: nodes[node].endErrors(fault.text)
-        case .setCounters: correctCounters(on: node, after: fault)
-        case .demote, .failover:
-            recordKeyLoss(of: node, isSeen: true)
-            recordCounterLoss(of: node)
-            nodes[node].promote()
-            routeClients(to: node)
-            history.add(LiveRecord(.promoted(node), at: MachineClock.now()))
-            trace(node, text: "promoted")
-        case .persist: nodes[node].setPersistence(options.persistence)
-        case .hideInfo: nodes[node].setInfoDenied(false)
-        case .evict: nodes[node].endShortage(Fault.EvictionPolicy(rawValue: fault.text) ?? .noEviction)
+            onNodes(of: fault) { try self.restart($0, afterLosingPower: fault.kind == .powerOff) }
+        case .demote, .failover: onNodes(of: fault) { self.promote($0) }
+        case .pauseNode: onNodes(of: fault) { $0.resume() }
+        case .slow: onNodes(of: fault) { self.slowDown($0, by: -fault.amount) }
+        case .slowDisk: onNodes(of: fault) { $0.stallSync(by: -fault.amount) }
+        case .fail: onNodes(of: fault) { $0.endErrors(fault.text) }
+        case .setCounters: onNodes(of: fault) { self.correctCounters(on: $0.index, after: fault) }
+        case .persist: onNodes(of: fault) { $0.setPersistence(self.options.persistence) }
+        case .hideInfo: onNodes(of: fault) { $0.setInfoDenied(false) }
+        case .evict: onNodes(of: fault) { $0.endShortage(fault.evictionPolicy) }
         case .driftNode:
-            let other = schedule.faults.inForce(fault.kind, on: node, at: fault.end)
-            setRate(of: node, to: other?.amount ?? LiveNode.baseRate(of: node, options: options))
-        default: break
+            onNodes(of: fault) { [self] node in
+                let other = schedule.faults.inForce(fault.kind, on: node.index, at: fault.end)
+                setRate(of: node.index, to: other?.amount ?? LiveNode.baseRate(of: node.index, options: options))
+            }
+
+        case .pauseClient, .suspend: onClients(of: fault) { $0.resume() }
+        case .killClient, .shutdown: onClients(of: fault) { try self.restart($0, after: fault) }
+
+        case .delay: onLinks(of: fault) { proxy, node in proxy.change(node) { $0.extraDelay -= fault.amount } }
+        case .loss: onLinks(of: fault) { proxy, node in proxy.change(node) { $0.loss -= fault.amount } }
+        case .partition: onLinks(of: fault) { proxy, node in proxy.unblock(node, direction: fault.direction) }
+
+        // These leave nothing to undo.
+        case .promote, .skewNode, .strobe, .flush, .delete, .flushScripts, .forgetCounters, .skewClient, .reset: break
+        // These never begin.
+        case .freeze, .driftClient, .switchover, .blockDials, .breakLock, .garbleInfo, .restore: break
         }
+    }
+
+    // MARK: Nodes
+
+    private func kill(_ node: LiveNode, losingPower: Bool) {
+        // Clients must not notice the loss of power: the proxy holds back the end of the connections.
+        if losingPower { for client in clients { client.proxy.block(node.index) } }
+        node.kill(losingPower: losingPower)
+        trace(node.index, text: losingPower ? "without power" : "killed")
+    }
+
+    private func restart(_ node: LiveNode, afterLosingPower: Bool) throws {
+        // Before the server is up. From its first answer on, other clients can get the keys that it lost.
+        try node.restart { away in
+            trace(node.index, text: "up")
+            if node.wasReplaced || node.forgets(losingPower: afterLosingPower) {
+                let hadKeys = away < options.ttl + options.ttl / 10
+                if hadKeys { recordKeyLoss(of: node.index, isSeen: true) }
+                recordCounterLoss(of: node.index)
+            }
+        }
+        if afterLosingPower { for client in clients { client.proxy.unblock(node.index) } }
+    }
+
+    private func replace(_ node: LiveNode, promoting: Bool) {
+        recordDataLoss(of: node.index)
+        node.failOver(promoting: promoting)
+        routeClients(to: node.index)
+        trace(node.index, text: "a replica took its place")
+    }
+
+    private func promote(_ node: LiveNode) {
+        recordDataLoss(of: node.index)
+        node.promote()
+        routeClients(to: node.index)
+        history.add(LiveRecord(.promoted(node.index), at: MachineClock.now()))
+        trace(node.index, text: "promoted")
+    }
+
+    private func slowDown(_ node: LiveNode, by amount: Int64) {
+        for client in clients { client.proxy.change(node.index) { $0.service += amount } }
+    }
+
+    private func beginShortage(on node: LiveNode, policy: Fault.EvictionPolicy) {
+        if policy != .noEviction { recordKeyLoss(of: node.index, isSeen: false) }
+        if policy.evictsCounters { recordCounterLoss(of: node.index) }
+        node.beginShortage(policy)
+    }
+
+    private func recordDataLoss(of node: Int) {
+        recordKeyLoss(of: node, isSeen: true)
+        recordCounterLoss(of: node)
     }
 
     private func routeClients(to node: Int) {
@@ -237,56 +293,21 @@ extension LiveRun {
 
     // MARK: Clients
 
-    private func begin(_ fault: Fault, client: Int) throws {
-        switch fault.kind {
-        case .pauseClient, .suspend: clients[client].pause()
-        case .killClient: clients[client].kill()
-        case .shutdown: clients[client].beginShutdown()
-        case .skewClient:
-            clients[client].clock?.jump(by: fault.amount)
-            history.add(
-                LiveRecord(
-                    .wallClock(client: client, skew: clients[client].clock?.skew ?? 0), at: MachineClock.now()))
-        default: break
-        }
+    private func skew(_ client: LiveClient, by amount: Int64) {
+        client.clock?.jump(by: amount)
+        history.add(LiveRecord(.wallClock(client: client.index, skew: client.clock?.skew ?? 0), at: MachineClock.now()))
     }
 
-    private func end(_ fault: Fault, client: Int) throws {
-        switch fault.kind {
-        case .pauseClient, .suspend: clients[client].resume()
-        case .killClient where schedule.faults.inForce(.killClient, on: client, at: fault.end) != nil: break
-        case .killClient, .shutdown:
-            clients[client].kill()
-            try clients[client].start()
-            beginWork(of: clients[client])
-        default: break
-        }
+    private func restart(_ client: LiveClient, after fault: Fault) throws {
+        let staysDown =
+            fault.kind == .killClient && schedule.faults.inForce(.killClient, on: client.index, at: fault.end) != nil
+        guard !staysDown else { return }
+        client.kill()
+        try client.start()
+        beginWork(of: client)
     }
+}
 
-    // MARK: Links
-
-    private func forEachLink(of fault: Fault, _ act: (LinkProxy, Int) -> Void) {
-        for client in fault.clients {
-            for node in fault.nodes { act(clients[client].proxy, node) }
-        }
-    }
-
-    private func begin(_ fault: Fault, proxy: LinkProxy, node: Int) {
-        switch fault.kind {
-        case .delay: proxy.change(node) { $0.extraDelay += fault.amount }
-        case .loss: proxy.change(node) { $0.loss += fault.amount }
-        case .reset: proxy.reset(node)
-        case .partition: proxy.block(node, direction: fault.direction)
-        default: break
-        }
-    }
-
-    private func end(_ fault: Fault, proxy: LinkProxy, node: Int) {
-        switch fault.kind {
-        case .delay: proxy.change(node) { $0.extraDelay -= fault.amount }
-        case .loss: proxy.change(node) { $0.loss -= fault.amount }
-        case .partition: proxy.unblock(node, direction: fault.direction)
-        default: break
-        }
-    }
+extension Fault {
+    fileprivate var evictionPolicy: EvictionPolicy { EvictionPolicy(rawValue: text) ?? .noEviction }
 }
