@@ -75,13 +75,14 @@ struct OracleTests {
     @Test("a free resource that is wanted but never granted is reported once all faults are over")
     func liveness() {
         // The slow network is a setting, not a fault, so no fault is in force.
-        var schedule = FaultSchedule(seed: 1)
-        schedule.options.shortenTimes()
-        schedule.options.clients = 1
-        schedule.options.scripted = true
-        schedule.acquire(0, at: 100, wait: 600_000)
-        schedule.healAt = 0
-        schedule.endAt = SimulationOptions.milliseconds(60_000)
+        var schedule = FaultSchedule(
+            builtIn: """
+                clients 1
+                ttl 2s
+                short-timeouts on
+                duration 60s
+                at 100ms client 1 acquires wait 10m
+                """)
         schedule.options.nodeTimeout = SimulationOptions.milliseconds(1)
         // Slower than the node timeout, so no vote ever counts.
         schedule.options.delay = SimulationOptions.milliseconds(20)
@@ -95,16 +96,18 @@ struct OracleTests {
         "a restart before the lock was taken excuses no overlap",
         arguments: [ResourceUse.plain, .kept, .permits, .several])
     func unrelatedRestart(use: ResourceUse) {
-        var schedule = FaultSchedule(seed: 1)
-        schedule.mutant = "suspend-blind-clock"
-        schedule.options.scripted = true
-        schedule.options.permits = 1
-        schedule.options.uses = [use]
-        schedule.endAt = 90 * Format.second
-        schedule.fault(.restartWithoutData, at: 1_000, nodes: [4], for: 1_000)
-        schedule.acquire(0, at: 47_000)
-        schedule.fault(.suspend, at: 48_000, clients: [0], for: 35_000)
-        schedule.acquire(1, at: 80_000)
+        let schedule = FaultSchedule(
+            builtIn: """
+                mutant suspend-blind-clock
+                permits 1
+                uses \(use.rawValue)
+                renew off
+                duration 90s
+                at 1s restart node 5 without data
+                at 47s client 1 acquires attempts 2
+                at 48s suspend client 1 for 35s
+                at 80s client 2 acquires attempts 2
+                """)
         let outcome = schedule.simulate()
         #expect(outcome.verdict == .violated && outcome.excusedGrants == 0)
         #expect(outcome.measurements.overlaps.count == 1)
@@ -112,11 +115,12 @@ struct OracleTests {
 
     @Test("a holder that reclaims after an outage which is longer than the quarantine stays within the guarantee")
     func reclaimAfterOutage() {
-        var schedule = FaultSchedule(seed: 1)
-        schedule.options.nodes = 1
-        schedule.options.scripted = true
-        schedule.acquire(0, at: 100, autoRenew: true)
-        schedule.fault(.restartWithoutData, at: 1_000, nodes: [0], for: 5_000)
+        let schedule = FaultSchedule(
+            builtIn: """
+                nodes 1
+                at 100ms client 1 acquires
+                at 1s restart node 1 for 5s without data
+                """)
         let outcome = schedule.simulate()
         #expect(outcome.verdict == .held && outcome.excusedGrants == 0 && outcome.losses == 0)
     }

@@ -33,6 +33,11 @@ extension RunDescription {
 }
 
 extension FaultSchedule {
+    /// The schedule of a description that is part of this program.
+    package init(builtIn text: String) {
+        do { self = try RunDescription(text: text).schedule() } catch { preconditionFailure("\(error), in:\n\(text)") }
+    }
+
     /// A file that gives this schedule. It has only the settings that make a difference.
     package var text: String {
         let script = script.filter { $0.at <= stopAt }

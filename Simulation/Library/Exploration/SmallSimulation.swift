@@ -9,46 +9,53 @@ package struct SmallSimulation: Sendable {
 
     package static let all = [2, 3].flatMap { nodes in
         [
-            SmallSimulation("plain", nodes: nodes) { $0.contend() },
-            SmallSimulation("fencing", nodes: nodes) { schedule in
-                // The clock of client 0 is ahead, so client 1 has to raise its fencing token.
-                schedule.options.fencedClients = 2
-                schedule.fault(.skewClient, at: 50, clients: [0], amount: 30_000)
-                schedule.contend()
-                schedule.acquire(1, at: 450, wait: 500)
-            },
-            SmallSimulation("extension", nodes: nodes) { schedule in
-                schedule.acquire(0, at: 100, autoRenew: true)
-                schedule.acquire(1, at: 450, wait: 700)
-                schedule.then(.release, worker: 0, at: 700)
-            },
+            SmallSimulation("plain", nodes: nodes, script: contention),
+            SmallSimulation("fencing", nodes: nodes, script: fencing),
+            SmallSimulation("extension", nodes: nodes, script: renewal),
         ]
     }
 
-    private init(_ name: String, nodes: Int, _ script: (inout FaultSchedule) -> Void) {
-        var schedule = FaultSchedule(seed: 1)
-        schedule.options.nodes = nodes
-        schedule.options.clients = 2
-        schedule.options.scripted = true
-        schedule.options.shortenTimes(ttl: SimulationOptions.milliseconds(Self.ttl))
-        schedule.options.nodeTimeout = SimulationOptions.milliseconds(Self.nodeTimeout)
-        schedule.options.jitter = 0
-        // A killed node keeps its keys, and one that loses power does not.
-        schedule.options.persistence = .aofEverySecond
-        schedule.healAt = SimulationOptions.milliseconds(1_000)
-        schedule.endAt = SimulationOptions.milliseconds(1_800)
-        script(&schedule)
-        self.name = "\(name)-\(nodes)"
-        self.schedule = schedule
-    }
-}
-
-extension FaultSchedule {
     /// Both clients ask at almost the same time, and release after a while.
-    fileprivate mutating func contend() {
-        for client in 0..<2 {
-            acquire(client, at: 100 + Double(client) / 4, wait: 700)
-            for time in [120, 400] { then(.release, worker: client, at: Double(time + client)) }
-        }
+    private static let contention = """
+        at 100ms client 1 acquires wait 700ms
+        at 100.25ms client 2 acquires wait 700ms
+        at 120ms client 1 releases
+        at 121ms client 2 releases
+        at 400ms client 1 releases
+        at 401ms client 2 releases
+        """
+
+    /// The clock of client 1 is ahead, so client 2 has to raise its fencing token.
+    private static let fencing = """
+        fencing on
+        at 50ms skew client 1 by +30s
+        \(contention)
+        at 450ms client 2 acquires wait 500ms
+        """
+
+    private static let renewal = """
+        at 100ms client 1 acquires renew on attempts 2
+        at 450ms client 2 acquires wait 700ms
+        at 700ms client 1 releases
+        """
+
+    private init(_ name: String, nodes: Int, script: String) {
+        self.name = "\(name)-\(nodes)"
+        schedule = FaultSchedule(
+            builtIn: """
+                nodes \(nodes)
+                clients 2
+                # A killed node keeps its keys, and one that loses power does not.
+                persistence aof-everysec
+                latency 2ms
+                jitter 0s
+                ttl \(Self.ttl)ms
+                short-timeouts on
+                node-timeout \(Self.nodeTimeout)ms
+                renew off
+                heal 1s
+                duration 1.8s
+                \(script)
+                """)
     }
 }

@@ -33,14 +33,3 @@ extension Mutant {
         ]
     }
 }
-
-extension FaultSchedule {
-    /// Replaces the run with that of a scenario, and keeps the seed.
-    fileprivate mutating func become(_ file: [UInt8]) {
-        guard var schedule = try? RunDescription(text: String(decoding: file, as: UTF8.self)).schedule() else {
-            preconditionFailure("the tests run every scenario")
-        }
-        schedule.seed = seed
-        self = schedule
-    }
-}
