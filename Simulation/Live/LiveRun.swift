@@ -220,7 +220,8 @@ package final class LiveRun {
         }
         guard start > 0 else { return }
         checkWallClock()
-        usage.sample(usages(), at: now)
+        // Another library may have a pool of connections, whose growth looks like a leak.
+        if options.lock == .library { usage.sample(usages(), at: now) }
         setup.progress("\(Format.decimal((now - start) / 1_000_000, per: 1_000)) s: \(tally.words)")
     }
 

@@ -1,4 +1,5 @@
 internal import Redlock
+internal import RedlockIO
 internal import RedlockJSON
 internal import RedlockPlatform
 internal import RedlockServers
@@ -13,6 +14,8 @@ final class Adapter: LockUnderTest {
     private static let pingInterval = Duration.milliseconds(100)
     /// The longest line of a program, in bytes.
     private static let lineLimit = 65_536
+    /// The years 2001 to 2128, in milliseconds. Any other number has the wrong unit or origin.
+    private static let unixTimes: Range<Int64> = 1_000_000_000_000..<5_000_000_000_000
 
     private struct State {
         var requests: [Int64: AdapterLease] = [:]
@@ -100,11 +103,13 @@ final class Adapter: LockUnderTest {
                 #"each line must be a JSON object with an "event", and with whole numbers only; write logs to standard error"#
             )
         }
-        // A misspelt "valid_ms" would mean a lease without end, and the library would be blamed for the overlaps.
+        // A misspelt "valid_until_ms" would mean a lease without end, and the library would be blamed for the overlaps.
         if case .object(let members) = message,
-            let unknown = members.first(where: { !["event", "id", "valid_ms"].contains($0.key) })
+            let unknown = members.first(where: { !["event", "id", "valid_until_ms"].contains($0.key) })
         {
-            refuse("'\(unknown.key.excerpt())' is not a field; the fields are event, id and valid_ms")
+            refuse(
+                "'\(unknown.key.excerpt())' is not a field; the fields are event, id and valid_until_ms, which is a Unix time"
+            )
         }
         guard name != "pong" else {
             let isFirst = state.withLock { state in
@@ -120,10 +125,16 @@ final class Adapter: LockUnderTest {
         guard case .number(let id) = message["id"], let lease = state.withLock({ $0.requests[id] }) else {
             refuse(#""id" must be the number of an acquire"#)
         }
-        guard case .number(let validity) = message["valid_ms"] ?? .number(AdapterLease.longestValidity) else {
-            refuse(#""valid_ms" must be a number"#)
+        // Read before the wall clock, so that a pause in between can only shorten the lease.
+        let now = ContinuousClock.now
+        var validity: Duration?
+        if let field = message["valid_until_ms"] {
+            guard case .number(let end) = field, Self.unixTimes.contains(end) else {
+                refuse(#""valid_until_ms" must be a Unix time in milliseconds"#)
+            }
+            validity = .milliseconds(end) - .microseconds(WallClock.microseconds)
         }
-        guard lease.take(event, validity: validity) else {
+        guard lease.take(event, validUntil: now + (validity ?? AdapterLease.longestValidity)) else {
             refuse("an acquire gets one of granted, busy and failed, and only a grant can be renewed or lost")
         }
         if event == .renewed { onRenewal() }

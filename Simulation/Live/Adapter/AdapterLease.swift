@@ -8,8 +8,8 @@ final class AdapterLease: LeaseUnderTest {
         case granted, busy, failed, renewed, lost
     }
 
-    /// In milliseconds. It is longer than any run.
-    static let longestValidity: Int64 = 7 * 86_400_000
+    /// The validity of a lease whose end the program does not name. It is longer than any run.
+    static let longestValidity = Duration.seconds(7 * 86_400)
     /// How often a holder looks whether its lease is over.
     private static let lossInterval = Duration.milliseconds(2)
 
@@ -31,11 +31,8 @@ final class AdapterLease: LeaseUnderTest {
     var remaining: Duration { state.withLock { $0.isLost ? .zero : max($0.validUntil - .now, .zero) } }
 
     /// Takes what the program has said. Returns false if that does not fit what it has said before.
-    ///
-    /// - Parameter validity: In milliseconds from now.
-    func take(_ event: Event, validity: Int64) -> Bool {
-        let end = ContinuousClock.now + .milliseconds(min(max(validity, 0), Self.longestValidity))
-        return state.withLock { state in
+    func take(_ event: Event, validUntil end: ContinuousClock.Instant) -> Bool {
+        state.withLock { state in
             switch (event, state.answer) {
             case (.granted, nil), (.busy, nil), (.failed, nil):
                 state.answer = event

@@ -38,6 +38,7 @@ struct AdapterLiveTests {
         "an adapter that violates the protocol causes an error, and leaves no process",
         arguments: [
             ("exit 3", "has exited"), ("sleep 600", "no ping"), ("echo hello; wait", "printed 'hello'"),
+            (#"echo '{"event": "granted", "id": 1, "valid_ms": 5}'; wait"#, "which is a Unix time"),
             ("cat /dev/zero", "JSON object"),
             (#"echo '{"event": "granted", "id": 9}'; wait"#, "the number of an acquire"),
             (#"echo '{"event": "granted", "id": 1, "validMs": 5}'; wait"#, "'validMs' is not a field"),
@@ -49,5 +50,23 @@ struct AdapterLiveTests {
         #expect(outcome.status == .exited(64) && outcome.text.contains(message), "\(outcome.text)")
         let child = try #require(simulator.folder.text(of: "child")).filter(\.isNumber)
         try await eventually("its child has ended") { Folder.text(of: "/proc/\(child)/cmdline")?.isEmpty != false }
+    }
+
+    @Test("a lease ends at the time that the adapter names, however late its line is read")
+    func lateLine() async throws {
+        let simulator = try Simulator()
+        let adapter = #"""
+            while read -r line; do
+                case $line in
+                *ping*) echo '{"event": "pong"}' ;;
+                *acquire*) end=$(($(date +%s%3N) + 900)); sleep 1; echo "{\"event\": \"granted\", \"id\": 1, \"valid_until_ms\": $end}" ;;
+                esac
+            done
+            """#
+        try simulator.folder.write(adapter, to: "adapter")
+        let result = try await simulator.result(
+            "live --client 'sh adapter' --nodes 1 --clients 2 --at '0s client 1 acquires' --at '0s client 2 acquires'")
+        #expect(result.count("grants") == 2)
+        #expect(result.count("overlaps") == 0)
     }
 }

@@ -15,8 +15,8 @@ def say(event, **fields):
     os.write(1, json.dumps({"event": event, **fields}).encode() + b"\n")
 
 
-def valid_ms(start, ttl_ms):
-    return int(ttl_ms * 0.99 - (time.monotonic() - start) * 1000)
+def end(start, ttl_ms):
+    return int(start * 1000 + ttl_ms * 0.99)
 
 
 def hold(op, id, key, ttl_ms, wait_ms, renew):
@@ -26,14 +26,14 @@ def hold(op, id, key, ttl_ms, wait_ms, renew):
     try:
         if not (lock.acquire(timeout=wait_ms / 1000) if wait_ms else lock.acquire(blocking=False)):
             return say("busy", id=id)
-        say("granted", id=id, valid_ms=int(lock.locked() * 1000))
+        say("granted", id=id, valid_until_ms=end(time.time(), lock.locked() * 1000))
     except QuorumIsImpossible:
         return say("failed", id=id)
     while not released[id].wait(ttl_ms / 3000 if renew else None):
         try:
-            start = time.monotonic()
+            start = time.time()
             lock.extend()
-            say("renewed", id=id, valid_ms=valid_ms(start, ttl_ms))
+            say("renewed", id=id, valid_until_ms=end(start, ttl_ms))
         except ExtendUnlockedLock:
             say("lost", id=id)
             break

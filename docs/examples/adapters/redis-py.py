@@ -17,8 +17,8 @@ def say(event, **fields):
     os.write(1, json.dumps({"event": event, **fields}).encode() + b"\n")
 
 
-def valid_ms(start, ttl_ms):
-    return int(ttl_ms * 0.99 - (time.monotonic() - start) * 1000)
+def end(start, ttl_ms):
+    return int(start * 1000 + ttl_ms * 0.99)
 
 
 def hold(op, id, key, ttl_ms, wait_ms, renew):
@@ -26,14 +26,16 @@ def hold(op, id, key, ttl_ms, wait_ms, renew):
     try:
         if not lock.acquire(blocking=wait_ms > 0, blocking_timeout=wait_ms / 1000):
             return say("busy", id=id)
-        say("granted", id=id, valid_ms=valid_ms(time.monotonic(), server.pttl(key)))
+        # After a late reply, the key may belong to the next holder already.
+        start, left = time.time(), server.pttl(key)
+        say("granted", id=id, valid_until_ms=end(start, left if lock.owned() else 0))
     except RedisError:
         return say("failed", id=id)
     while not released[id].wait(ttl_ms / 3000 if renew else None):
         try:
-            start = time.monotonic()
+            start = time.time()
             lock.reacquire()
-            say("renewed", id=id, valid_ms=valid_ms(start, ttl_ms))
+            say("renewed", id=id, valid_until_ms=end(start, ttl_ms))
         except LockNotOwnedError:
             return say("lost", id=id)
         except RedisError:
