@@ -8,7 +8,7 @@ enum CoverageCommand {
         options: [.init("seeds", value: .text("N"), help: "most seeds of each profile (100)")],
         run: { arguments in
             let scenarios = try arguments.words(atMost: 10_000).map { file in
-                try Scenario(file, description: DescriptionLines(arguments, file: file, options: []).description())
+                try Scenario(file, description: DescriptionLines(arguments, file: file, options: []).read { $0 })
             }
             return try run(scenarios: scenarios, seeds: arguments.number("seeds", 0...1_000_000, otherwise: 100))
                 .rawValue

@@ -6,6 +6,12 @@ import RedlockSimulation
 /// An option replaces what the file says about the same setting. Faults add up. What the file expects holds only for the file as it is.
 struct DescriptionLines {
     private(set) var lines: [RunDescription.Line]
+    private let file: String?
+    /// The lines of the file that apply, with their numbers.
+    private let own: [(number: Int, line: RunDescription.Line)]
+    private let given: [RunDescription.Line]
+
+    private static let ofExperiments = ["vary", "seeds"]
 
     static let wellKnown = Scenario.wellKnown.keys.sorted()
 
@@ -19,15 +25,20 @@ struct DescriptionLines {
 
     /// - Parameter file: Nil for the command's only operand, if it has one.
     init(_ arguments: Arguments, file: String? = nil, options: [Option] = RunDescription.options) throws {
-        let given = options.flatMap { option in arguments.values(option.name).map { (name: option.name, value: $0) } }
+        given = options.flatMap { option in arguments.values(option.name).map { (name: option.name, value: $0) } }
         let overridden = Set(given.flatMap { [RunDescription.setting(of: $0), "expect"] }).subtracting(
             FaultDescription.timings)
-        let text = try (file ?? arguments.words(atMost: 1).first).map(Self.text) ?? ""
-        let own = RunDescription.lines(in: text)
-        if !given.isEmpty, own.contains(where: { $0.name == "expect" }) {
+        self.file = try file ?? arguments.words(atMost: 1).first
+        let text = try self.file.map(Self.text) ?? ""
+        let all = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated().flatMap {
+            index, text in
+            RunDescription.lines(in: String(text)).map { (number: index + 1, line: $0) }
+        }
+        if !given.isEmpty, all.contains(where: { $0.line.name == "expect" }) {
             Console.say("The options change the file's run, so its expectations are not checked.")
         }
-        lines = own.filter { !overridden.contains(RunDescription.setting(of: $0)) } + given
+        own = all.filter { !overridden.contains(RunDescription.setting(of: $0.line)) }
+        lines = own.map(\.line) + given
     }
 
     /// Each file that the command names, with the command's options.
@@ -36,11 +47,7 @@ struct DescriptionLines {
             throw UsageError("--\(output) needs a single run")
         }
         return try arguments.words(atMost: 10_000).map { file in
-            do {
-                return try Scenario(file, description: DescriptionLines(arguments, file: file).description())
-            } catch let error as UsageError {
-                throw UsageError("\(file): \(error)")
-            }
+            try DescriptionLines(arguments, file: file).read { try Scenario(file, description: $0) }
         }
     }
 
@@ -50,8 +57,34 @@ struct DescriptionLines {
         return lines.filter { $0.name == name }.map(\.value)
     }
 
-    func description() throws -> RunDescription {
-        if let line = lines.first(where: { ["vary", "seeds"].contains($0.name) }) {
+    /// Passes the description to `body`. A mistake that either of them finds in the file gets its line number.
+    func read<Value>(_ body: (RunDescription) throws -> Value) throws -> Value {
+        do { return try body(description()) } catch let error as UsageError {
+            guard let file, !causes(error, linesOfFile: 0) else { throw error }
+            throw UsageError("\(file)\(lineNumber(of: error).map { ":\($0)" } ?? ""): \(error)")
+        }
+    }
+
+    /// Many mistakes show only when all lines are combined. So this searches for the shortest beginning of the file that has the mistake.
+    private func lineNumber(of error: UsageError) -> Int? {
+        guard causes(error, linesOfFile: own.count) else { return nil }
+        var right = 0
+        var wrong = own.count
+        while wrong - right > 1 {
+            let middle = (right + wrong) / 2
+            if causes(error, linesOfFile: middle) { wrong = middle } else { right = middle }
+        }
+        return own[right].number
+    }
+
+    private func causes(_ mistake: UsageError, linesOfFile count: Int) -> Bool {
+        let lines = (own.prefix(count).map(\.line) + given).filter { !Self.ofExperiments.contains($0.name) }
+        do { _ = try RunDescription(lines).plan() } catch { return "\(error)" == mistake.description }
+        return false
+    }
+
+    private func description() throws -> RunDescription {
+        if let line = lines.first(where: { Self.ofExperiments.contains($0.name) }) {
             throw UsageError("the file has `\(line.name)`; run it with `redlock-sim experiment`")
         }
         let description = try RunDescription(lines)

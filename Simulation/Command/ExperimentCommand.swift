@@ -39,7 +39,7 @@ enum ExperimentCommand {
         let counts = lines.take("seeds")
         guard counts.count <= 1 else { throw UsageError("--seeds is given twice") }
         let seeds = try SettingValue(name: "--seeds", text: counts.first ?? "50").integer(in: 1...100_000)
-        let experiment = try Experiment(lines.description(), axes: axes, seeds: seeds)
+        let experiment = try lines.read { try Experiment($0, axes: axes, seeds: seeds) }
         let jobs = try RedlockSim.jobs(arguments)
         // Before the runs, which may take hours.
         if let folder = arguments.value("out") {

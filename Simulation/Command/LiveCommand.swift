@@ -27,16 +27,24 @@ enum LiveCommand {
 
     private static func run(_ arguments: Arguments) throws -> ExitCode {
         Interruption.watch()
+        try refuse(["mutant"], in: arguments, because: "real clients run the library as it ships")
+        if arguments.has("client") {
+            try refuse(
+                RunDescription.librarySettings + ["profile", "tls"], in: arguments,
+                because: "with --client, the adapter configures its library")
+        }
         guard arguments.operands.count <= 1, !arguments.has("times") else {
-            try refuse(["client", "compose"], in: arguments, because: "it needs a single run")
+            try refuse(["compose"], in: arguments, because: "it needs a single run")
             guard !arguments.operands.isEmpty else { throw UsageError("--times needs a FILE") }
             return try LiveScenarioCommand.run(DescriptionLines.scenarios(arguments), arguments: arguments)
         }
-        let description = try RunDescription(DescriptionLines(arguments).lines)
+        let (description, schedule) = try DescriptionLines(arguments).read {
+            ($0, try Self.schedule(of: $0, arguments: arguments))
+        }
         let cluster = try arguments.value("compose").map { try ComposeCluster(file: $0) }
-        let schedule = try schedule(of: description, arguments: arguments)
         if let obstacle = schedule.obstacle { throw UsageError(obstacle) }
         Console.say(Explanation.lines(schedule))
+        if arguments.has("client"), let note = description.noteForAdapter { Console.say(note) }
         let result = try LiveRunner.run(
             schedule, on: cluster, adapter: arguments.value("client"), usesTLS: arguments.has("tls"))
         let command = CommandLine.arguments.dropFirst().map { $0.contains(" ") ? " '\($0)'" : " \($0)" }.joined()
@@ -51,9 +59,9 @@ enum LiveCommand {
         }
         if result.isInterrupted { Console.say("interrupted; all servers and clients were stopped") }
 
-        // What a file expects is about this library.
-        let isJudged = arguments.has("expect") || !description.expectations.isEmpty && !arguments.has("client")
-        if isJudged, !result.isInterrupted { return RunCommand.report(description.differences(in: result)) }
+        if !description.expectations(for: schedule.options.lock).isEmpty, !result.isInterrupted {
+            return RunCommand.report(description.differences(in: result))
+        }
         guard result.outcome.verdict == .held else { return ExitCode(result.outcome) }
         guard result.leaks.isEmpty else { return .liveness }
         let isComplete = !result.isInterrupted && result.verdict.isProgressChecked && result.outcome.grants > 0
@@ -64,14 +72,7 @@ enum LiveCommand {
         try description.refuse(["mutant"], because: "real clients run the library as it ships")
         var schedule =
             try description.settings["profile"] == nil ? description.plan() : soak(description, arguments: arguments)
-        if arguments.has("client") {
-            let ownSettings = [
-                "lock", "quarantine", "fencing", "clock-watch", "drift-factor", "node-timeout", "connect-timeout",
-                "profile", "tls",
-            ]
-            try refuse(ownSettings, in: arguments, because: "with --client, the adapter configures its library")
-            schedule.options.lock = .adapter
-        }
+        if arguments.has("client") { schedule.options.lock = .adapter }
         if !schedule.options.hasShortTimeouts {
             try refuse(["stretch"], in: arguments, because: "this run has real times already")
         }

@@ -13,6 +13,7 @@ enum LiveScenarioCommand {
         /// The results that were not expected.
         var differences: [String] = []
         var isUntimely = false
+        var skippedSteps = 0
         var error: String?
     }
 
@@ -20,13 +21,22 @@ enum LiveScenarioCommand {
         let times = try arguments.number("times", 1...1_000, otherwise: 1)
         let stretch = Int64(try arguments.number("stretch", 1...100, otherwise: Int(FaultSchedule.usualStretch)))
         let jobs = try arguments.number("jobs", 1...64, otherwise: 4)
+        let adapter = arguments.value("client")
+        var scenarios = scenarios
+        for index in scenarios.indices where adapter != nil {
+            scenarios[index].schedule.options.lock = .adapter
+            if let note = scenarios[index].description.noteForAdapter {
+                Console.say("\(scenarios[index].name): \(note)")
+            }
+        }
         let live = scenarios.filter { $0.obstacle == nil }
         Console.say(
-            "\(live.count) scenarios on real servers, \(times) times each, \(jobs) at a time, \(stretch) times as slow")
+            "\(live.count) scenarios on real servers, \(times) times each, \(jobs) at a time; those with short timeouts \(stretch) times as slow"
+        )
         let trials = Locked<[[Trial]]>(Array(repeating: [], count: live.count))
         onThreads(jobs, count: live.count * times) { number in
             let index = number % live.count
-            let trial = attempt(live[index], stretch: stretch, usesTLS: arguments.has("tls"))
+            let trial = attempt(live[index], stretch: stretch, adapter: adapter, usesTLS: arguments.has("tls"))
             trials.withLock { $0[index].append(trial) }
             let done = trials.withLock { $0.reduce(0) { $0 + $1.count } }
             Console.progress("\(done) of \(live.count * times)")
@@ -38,15 +48,17 @@ enum LiveScenarioCommand {
         return report(live, trials: trials.withLock { $0 }, times: times)
     }
 
-    private static func attempt(_ scenario: Scenario, stretch: Int64, usesTLS: Bool) -> Trial {
+    private static func attempt(_ scenario: Scenario, stretch: Int64, adapter: String?, usesTLS: Bool) -> Trial {
         var trial = Trial()
         for _ in 0..<tries where !Interruption.isWanted {
             do {
-                let result = try LiveRunner.run(scenario.live(stretch: stretch), usesTLS: usesTLS, isQuiet: true)
+                let result = try LiveRunner.run(
+                    scenario.live(stretch: stretch), adapter: adapter, usesTLS: usesTLS, isQuiet: true)
                 guard !result.isInterrupted else { break }
                 trial = Trial(
                     verdict: result.outcome.verdict, differences: scenario.description.differences(in: result),
-                    isUntimely: result.lateness > Scenario.maximumLateness)
+                    isUntimely: result.lateness > Scenario.maximumLateness,
+                    skippedSteps: result.outcome.skippedSteps.count)
             } catch {
                 return Trial(error: "\(error)")
             }
@@ -65,16 +77,16 @@ enum LiveScenarioCommand {
             return (padded + cells.dropFirst(3)).joined(separator: "  ")
         }
         Console.say(row(["scenario", "simulated", "live", "reproduced"]))
-        var code = ExitCode.asExpected
+        var code: ExitCode = scenarios.isEmpty ? .inconclusive : .asExpected
         for (index, scenario) in scenarios.enumerated() {
-            var simulation = Simulation(scenario.schedule)
-            let simulated = simulation.run().verdict
+            let simulated =
+                scenario.schedule.options.lock == .adapter ? "-" : scenario.schedule.simulate().verdict.rawValue
             let counted = trials[index].filter { $0.verdict != nil && (!$0.isUntimely || $0.differences.isEmpty) }
             let good = counted.filter { $0.differences.isEmpty }
             let verdicts = Set(counted.compactMap { $0.verdict?.rawValue }).sorted().joined(separator: "/")
             Console.say(
                 row([
-                    scenario.name, simulated.rawValue, verdicts.isEmpty ? "none" : verdicts,
+                    scenario.name, simulated, verdicts.isEmpty ? "none" : verdicts,
                     "\(good.count) of \(counted.count)"
                         + (counted.count < times ? " (\(times - counted.count) did not count)" : ""),
                 ]))
@@ -82,6 +94,7 @@ enum LiveScenarioCommand {
                 for difference in trial.differences {
                     Console.say("    \(trial.isUntimely ? "machine too busy: " : "")\(difference)")
                 }
+                if trial.skippedSteps > 0 { Console.say("    \(Format.count(trial.skippedSteps, "step")) skipped") }
                 if let error = trial.error { Console.say("    \(error)") }
             }
             if good.count < counted.count { code = .safety }

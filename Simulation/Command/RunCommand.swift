@@ -29,8 +29,7 @@ enum RunCommand {
         })
 
     private static func run(_ arguments: Arguments) throws -> ExitCode {
-        let description = try DescriptionLines(arguments).description()
-        let schedule = try description.schedule()
+        let (description, schedule) = try DescriptionLines(arguments).read { ($0, try $0.schedule()) }
         Console.say(Explanation.lines(schedule))
         var simulation = Simulation(schedule, tracing: arguments.has("trace") || arguments.has("html"))
         let outcome = simulation.run()

@@ -11,7 +11,7 @@ enum ShrinkCommand {
     private static func shrink(_ arguments: Arguments) throws -> ExitCode {
         guard let output = arguments.value("output") else { throw UsageError("shrink needs -o FILE") }
         guard !arguments.operands.isEmpty else { throw UsageError("FILE is missing") }
-        let schedule = try DescriptionLines(arguments, options: []).description().schedule()
+        let schedule = try DescriptionLines(arguments, options: []).read { $0 }.schedule()
         guard var shrinker = Shrinker(schedule) else {
             Console.say("No check fails in this schedule, so there is nothing to shrink.")
             return .inconclusive

@@ -44,7 +44,7 @@ enum SweepCommand {
     }
 
     private static func run(_ arguments: Arguments, repeatingEvery repeated: UInt64) async throws -> SweepReport {
-        let given = try DescriptionLines(arguments).description()
+        let given = try DescriptionLines(arguments).read { $0 }
         let description = given.describesEvents ? given : try given.setting("profile", to: given.profile().rawValue)
         let first = try description.seed()
         let begin = ContinuousClock.now

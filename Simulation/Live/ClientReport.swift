@@ -34,6 +34,8 @@ struct ClientReport: Hashable, Sendable {
         case adapterFailed = "adapter-failed"
         /// A worker makes no more requests.
         case ended
+        /// A worker could not follow an order; `text` says why.
+        case skipped
     }
 
     var kind: Kind
@@ -42,7 +44,7 @@ struct ClientReport: Hashable, Sendable {
     var worker = 0
     var resource = 0
     /// The number of the grant within the client process.
-    var hold = -1
+    var hold: Int?
     var value: Int64 = 0
     var other: Int64 = 0
     var text = ""
@@ -57,21 +59,21 @@ struct ClientReport: Hashable, Sendable {
     var isFailure: Bool { kind == .refused && ["unavailable", "expired", "accessDenied"].contains(text) }
 
     var line: String {
-        "\(kind.rawValue) \(at) \(worker) \(resource) \(hold) \(value) \(other) \(text)"
+        "\(kind.rawValue) \(at) \(worker) \(resource) \(hold?.description ?? "-") \(value) \(other) \(text)"
     }
 
     /// Parses a line; nil if it is invalid.
     init?(line: String) {
         let words = line.split(separator: " ", maxSplits: 7, omittingEmptySubsequences: false)
         guard words.count == 8, let kind = Kind(rawValue: String(words[0])), let at = Int64(words[1]),
-            let worker = Int(words[2]), let resource = Int(words[3]), let hold = Int(words[4]),
+            let worker = Int(words[2]), let resource = Int(words[3]),
             let value = Int64(words[5]), let other = Int64(words[6])
         else { return nil }
         self.kind = kind
         self.at = at
         self.worker = worker
         self.resource = resource
-        self.hold = hold
+        hold = Int(words[4])
         self.value = value
         self.other = other
         text = String(words[7])

@@ -52,18 +52,23 @@ final class Contender: Sendable {
     ) {
         var report = ClientReport(kind, at: at, worker: number)
         report.resource = holding?.resource ?? 0
-        report.hold = holding?.number ?? -1
+        report.hold = holding?.number
         report.value = value
         report.other = other
         report.text = text
         output.write(report)
     }
 
+    private func skip(_ action: FaultSchedule.Step.Action) {
+        report(.skipped, holding: nil, text: action.skipMessage())
+    }
+
     // MARK: Acquiring
 
     func acquire(_ resource: Int, ttl: Int64, wait: Int64, autoRenew: Bool) {
         state.withLock { state in
-            guard !state.isAcquiring, state.holding == nil, !state.isStopping else { return }
+            guard !state.isStopping else { return }
+            guard !state.isAcquiring, state.holding == nil else { return skip(.acquire) }
             state.isAcquiring = true
             state.request = Task { await ask(resource, ttl: ttl, wait: wait, autoRenew: autoRenew) }
         }
@@ -112,13 +117,13 @@ final class Contender: Sendable {
     }
 
     func cancel() {
-        state.withLock { if $0.isAcquiring { $0.request?.cancel() } }
+        state.withLock { if $0.isAcquiring { $0.request?.cancel() } else { skip(.cancel) } }
     }
 
     // MARK: Extending
 
     func extend(ttl: Int64) {
-        guard let holding = state.withLock({ $0.holding }) else { return }
+        guard let holding = state.withLock({ $0.holding }) else { return skip(.extend) }
         Task { await extend(holding, ttl: ttl) }
     }
 
@@ -156,7 +161,10 @@ final class Contender: Sendable {
 
     /// Checks the lease, and writes `delay` later if enough of the validity is left.
     func write(in delay: Int64) {
-        guard let holding = state.withLock({ $0.holding }) else { return report(.writeRefused, holding: nil) }
+        guard let holding = state.withLock({ $0.holding }) else {
+            skip(.write)
+            return report(.writeRefused, holding: nil)
+        }
         guard check(holding) else { return }
         Task { await write(holding, checkedAt: MachineClock.now(), in: delay) }
     }
@@ -180,6 +188,7 @@ final class Contender: Sendable {
     // MARK: Releasing
 
     func release() {
+        guard state.withLock({ $0.holding != nil }) else { return skip(.release) }
         Task { await releaseLease() }
     }
 

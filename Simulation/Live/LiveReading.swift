@@ -31,7 +31,7 @@ struct LiveReading {
     private struct LeaseID: Hashable {
         let client: Int
         let epoch: Int
-        let number: Int
+        let number: Int?
     }
 
     private struct Lease {
@@ -183,6 +183,10 @@ struct LiveReading {
         let id = LeaseID(client: client, epoch: record.epoch, number: report.hold)
         switch report.kind {
         case .ready, .ended, .adapterFailed: return
+        case .skipped:
+            let step = TraceRecord(.skipped, at: moment(report.at), client: client, text: report.text)
+            verdict.outcome.skippedSteps.append(step)
+            return trace.append(step)
         case .asked:
             return add(
                 .asked(caller: caller, HistoryRecord.Request(resource: report.resource, delay: report.other)),

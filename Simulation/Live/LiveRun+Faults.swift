@@ -43,7 +43,11 @@ extension LiveRun {
         let worker = step.worker % options.workersPerClient
         let ttl = step.ttl > 0 ? step.ttl : options.ttl(of: client)
         onClient(client) { [self] in
-            guard clients[client].isRunning else { return }
+            guard clients[client].isRunning else {
+                var report = ClientReport(.skipped, at: MachineClock.now(), worker: worker)
+                report.text = step.action.skipMessage(isClientDown: true)
+                return history.add(LiveRecord(.report(report), at: report.at, client: client))
+            }
             switch step.action {
             case .acquire:
                 clients[client].tell(

@@ -33,7 +33,7 @@ final class LiveTally: Sendable {
                 state.open = state.open.filter { !$0.key.hasPrefix(process + "#") }
                 return
             }
-            let hold = "\(process)#\(report.hold)"
+            let hold = "\(process)#\(report.hold ?? 0)"
             if [.lost, .releasing].contains(report.kind) { state.holders.removeAll { $0.hold == hold } }
             switch report.kind {
             case .asked:

@@ -22,9 +22,27 @@ extension RunDescription {
         .writeFenced, .atRisk, .recovered, .repaired,
     ]
 
+    /// The settings that an adapter cannot pass on to its library.
+    package static let librarySettings = [
+        "lock", "quarantine", "fencing", "clock-watch", "drift-factor", "node-timeout", "connect-timeout",
+    ]
+
+    /// Names the lines that have no effect on another library; nil if there are none.
+    package var noteForAdapter: String? {
+        let lines =
+            Self.librarySettings.filter(settings.keys.contains)
+            + expectations.filter(\.needsLibrary).map { "expect \($0.text)" }
+        return lines.isEmpty ? nil : "These lines do not apply to an adapter: \(lines.joined(separator: ", "))."
+    }
+
+    package func expectations(for lock: SimulationOptions.Lock) -> [Expectation] {
+        expectations.filter { lock == .library || !$0.needsLibrary }
+    }
+
     /// Compares a live result with the expectation. Differences have the same wording as for a simulated run; empty if
     /// there are none.
     package func differences(in result: LiveResult) -> [String] {
-        expectations.filter { $0.mark.map(Self.visible.contains) ?? true }.differences(in: result.outcome)
+        expectations(for: result.schedule.options.lock).filter { $0.mark.map(Self.visible.contains) ?? true }
+            .differences(in: result.outcome)
     }
 }

@@ -219,4 +219,28 @@ struct DescriptionTests {
                 + "until [ -d out ]; do sleep 0.1; done; sleep 8; kill -INT $!; wait")
         #expect(simulator.folder.text(of: "out/results.csv")?.split(separator: "\n").count == 2)
     }
+
+    @Test(
+        "a mistake in a file has its line number", arguments: ["run", "live", "experiment"],
+        ["ttl soon", "at 1s kill node 4"])
+    func lineNumber(command: String, mistake: String) async throws {
+        let simulator = try Simulator()
+        try simulator.folder.write("# A comment\n\nnodes 3\n\(mistake)\nduration 5s\n", to: "a.sim")
+        let outcome = try await simulator("\(command) a.sim")
+        #expect(outcome.text.contains("a.sim:4: "), "\(outcome.text)")
+    }
+
+    @Test("a step that a client cannot follow is reported")
+    func skippedStep() async throws {
+        let outcome = try await Simulator()(
+            "run --at '1s client 1 releases' --at '1s kill client 2' --at '2s client 2 acquires'")
+        #expect(outcome.text.contains("client 1 skipped the step `releases`, because it had no lock"))
+        #expect(outcome.text.contains("client 2 skipped the step `acquires`, because its process was down"))
+    }
+
+    @Test("a table says that its file has turned a protection off")
+    func disabledProtection() async throws {
+        let outcome = try await Simulator()("experiment restart-without-persistence --seeds 1")
+        #expect(outcome.lines.joined(separator: " ").contains("turned off this library's quarantine"))
+    }
 }

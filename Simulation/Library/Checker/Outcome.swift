@@ -7,6 +7,7 @@ package struct Outcome: Sendable {
     package var measurements = Measurements()
     /// The first time that a holder was told of a loss.
     package var firstLoss: TraceRecord?
+    package var skippedSteps: [TraceRecord] = []
     package var attempts = 0
     /// The number of messages to nodes, including subscriptions.
     package var commands = 0

@@ -152,7 +152,10 @@ extension Clients {
             default: subject
             }
         let client = workers[worker].client
-        if processes[client].isDown { return }
+        guard !processes[client].isDown else {
+            if event.kind == .script { skip(schedule.script[subject], timeline: &timeline) }
+            return
+        }
         guard processes[client].pauses == 0 else { return processes[client].deferred.append(event) }
         switch event.kind {
         case .work: advance(worker, number: event.number, network: &network, timeline: &timeline)
@@ -166,19 +169,27 @@ extension Clients {
     /// Follows a step of a scenario's script.
     private mutating func follow(_ step: FaultSchedule.Step, network: inout Network, timeline: inout Timeline) {
         let ttl = step.ttl > 0 ? step.ttl : options.ttl(of: workers[step.worker].client)
-        switch step.action {
-        case .acquire:
-            guard workers[step.worker].phase == .thinking else { return }
+        switch (step.action, workers[step.worker].phase) {
+        case (.acquire, .thinking):
             request(
                 step.worker, resource: step.resource, ttl: ttl, wait: step.wait, autoRenew: step.autoRenew,
                 limits: RequestLimits(hold: step.maximumHold, attempts: step.maximumAttempts), network: &network,
                 timeline: &timeline)
-        case .extend: extend(step.worker, ttl: ttl, network: &network, timeline: &timeline)
-        case .release: release(step.worker, network: &network, timeline: &timeline)
-        case .cancel: cancel(step.worker, number: workers[step.worker].requests, network: &network, timeline: &timeline)
-        case .write:
-            guard workers[step.worker].phase == .held else { return timeline.mark(.writeRefusedByCheck) }
-            checkAndWrite(step.worker, in: max(step.delay, 1), timeline: &timeline)
+        case (.extend, .held): extend(step.worker, ttl: ttl, network: &network, timeline: &timeline)
+        case (.release, .held): release(step.worker, network: &network, timeline: &timeline)
+        case (.cancel, .acquiring):
+            cancel(step.worker, number: workers[step.worker].requests, network: &network, timeline: &timeline)
+        case (.write, .held): checkAndWrite(step.worker, in: max(step.delay, 1), timeline: &timeline)
+        default:
+            if step.action == .write { timeline.mark(.writeRefusedByCheck) }
+            skip(step, timeline: &timeline)
         }
+    }
+
+    private func skip(_ step: FaultSchedule.Step, timeline: inout Timeline) {
+        let client = workers[step.worker].client
+        let text = step.action.skipMessage(isClientDown: processes[client].isDown)
+        timeline.outcome.skippedSteps.append(TraceRecord(.skipped, at: timeline.now, client: client, text: text))
+        timeline.trace(.skipped, client: client, text)
     }
 }

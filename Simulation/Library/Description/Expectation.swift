@@ -25,7 +25,7 @@ package struct Expectation: Sendable {
             --expect 'max-failures 0'     at most so many requests fail
         """
 
-    let text: String
+    package let text: String
     private let claim: Claim
 
     init(_ text: String) throws {
@@ -55,6 +55,14 @@ package struct Expectation: Sendable {
 
     /// The situation that the run must reach; nil for any other expectation.
     package var mark: Mark? { if case .reaches(let mark) = claim { mark } else { nil } }
+
+    /// Whether it is about this library's guarantee or its inner workings.
+    package var needsLibrary: Bool {
+        switch claim {
+        case .bug, .broken, .reaches: true
+        case .verdict, .failure, .grants, .losses, .failures: false
+        }
+    }
 
     fileprivate func isMet(by outcome: Outcome) -> Bool {
         switch claim {

@@ -9,7 +9,7 @@ package struct Scenario: Sendable {
 
     package let name: String
     package let description: RunDescription
-    package let schedule: FaultSchedule
+    package var schedule: FaultSchedule
 
     package init(_ name: String, description: RunDescription) throws {
         self.name = name

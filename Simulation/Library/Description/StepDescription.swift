@@ -90,5 +90,5 @@ struct StepDescription: Sendable {
 }
 
 extension FaultSchedule.Step.Action {
-    fileprivate var verb: String { rawValue + "s" }
+    var verb: String { rawValue + "s" }
 }

@@ -66,7 +66,12 @@ package struct ExperimentResult: Sendable {
     var caption: String {
         let lengths = Set(experiment.cells.compactMap { try? $0.description.duration() }).sorted().map(Format.length)
         func any(_ symptom: Symptom) -> Bool { rows.contains { $0.count(symptom) > 0 } }
+        let disabled = ["quarantine", "clock-watch"].filter { experiment.base.settings[$0] == "off" }
         let remarks = [
+            (
+                !disabled.isEmpty,
+                " The file or an option has turned off this library's \(disabled.joined(separator: " and ")) in all rows."
+            ),
             (any(.unfinishedOutage), " With >=, some runs ended before their outage did; see --duration."),
             (
                 rows.count < experiment.cells.count,

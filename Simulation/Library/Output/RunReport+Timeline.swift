@@ -12,9 +12,9 @@ extension RunReport {
         let from: Int64
         var to: Int64
         var text: String
-        /// The client whose colour it has, and its lock; -1 for none.
-        var client = -1
-        var resource = -1
+        /// The client whose colour it has, and its lock.
+        var client: Int?
+        var resource: Int?
     }
 
     /// The most leases, keys and events on a page.
@@ -57,14 +57,17 @@ extension RunReport {
                 """)
     }
 
-    /// A label for each fault, a shade on each lane that it affects, and the overlaps.
+    /// A label for each fault, a shade on each lane that it affects, the skipped steps and the overlaps.
     private var faultSpans: [Span] {
         let faults = schedule.faults.flatMap { fault in
             let lanes = fault.nodes.map { "\(node: $0)" } + fault.clients.map { "\(client: $0)" }
             return [Span(kind: "fault", lane: "faults", from: fault.at, to: fault.end, text: fault.sentence)]
                 + lanes.map { Span(kind: "shade", lane: $0, from: fault.at, to: fault.end, text: fault.sentence) }
         }
-        return faults
+        let skipped = outcome.skippedSteps.map {
+            Span(kind: $0.kind.rawValue, lane: "\(client: $0.client)", from: $0.at, to: $0.at, text: $0.text)
+        }
+        return faults + skipped
             + outcome.measurements.overlaps.map {
                 Span(kind: "overlap", lane: "faults", from: $0.lowerBound, to: $0.upperBound, text: "two holders")
             }
@@ -129,7 +132,7 @@ extension RunReport.Span {
     fileprivate var json: JSON {
         .record([
             "kind": .string(kind), "lane": .string(lane), "from": .number(from / 1_000), "to": .number(to / 1_000),
-            "text": .string(text), "client": JSON(client), "lock": JSON(resource),
+            "text": .string(text), "client": client.map { JSON($0) }, "lock": resource.map { JSON($0) },
         ])
     }
 }

@@ -3,6 +3,9 @@ package import RedlockJSON
 
 /// The result of one run, simulated or real. It says what happened before it says whose fault that is.
 package struct RunReport: Sendable {
+    /// The most skipped steps that a report names.
+    private static let skippedStepLimit = 5
+
     package let schedule: FaultSchedule
     package let outcome: Outcome
     package let trace: [TraceRecord]
@@ -80,12 +83,21 @@ package struct RunReport: Sendable {
         ]
     }
 
-    /// The first loss and the worst violation, as sentences.
+    /// The first loss, the worst violation and the skipped steps, as sentences.
     var incidents: [String] {
         let loss = outcome.firstLoss.map { ($0.at, "\(client: $0.client) lost its lock: \($0.text)") }
         let events = [loss, outcome.headline.map { ($0.at, $0.message) }].compactMap { $0 }.sorted { $0.0 < $1.0 }
         let cause = outcome.headline?.excuse.map { ["Cause: \($0.evidence)."] } ?? []
-        return events.map { "At \(Format.seconds($0)), \($1)." } + cause
+        return events.map { "At \(Format.seconds($0)), \($1)." } + cause + skippedSteps
+    }
+
+    private var skippedSteps: [String] {
+        let shown = outcome.skippedSteps.prefix(Self.skippedStepLimit).map {
+            "At \(Format.seconds($0.at)), \(client: $0.client) \($0.text)."
+        }
+        return shown
+            + (shown.count < outcome.skippedSteps.count
+                ? ["In all, \(outcome.skippedSteps.count) steps were skipped."] : [])
     }
 
     /// A bug, or outside the guarantee, and why.
@@ -127,6 +139,7 @@ package struct RunReport: Sendable {
             "requests": JSON(measured.requests), "grants": JSON(outcome.grants),
             "failed_requests": JSON(measured.failedRequests),
             "declined_requests": JSON(measured.declinedRequests),
+            "unanswered_requests": JSON(measured.unansweredRequests), "skipped_steps": JSON(outcome.skippedSteps.count),
             "longest_without_grant_us": time(measured.longestWithoutGrant),
             "latency_p50_us": measured.latency(percentile: 50).map(time),
             "latency_p99_us": measured.latency(percentile: 99).map(time),

@@ -21,7 +21,7 @@ enum TimelineScript {
         const period = span => [...new Set([span.from, Math.min(span.to, data.end)].map(seconds))].join(" to ");
         const hues = [210, 130, 290, 25, 175, 330, 85, 250];
         const symbols = {
-          "loss": ["✖", "told of the loss"], "failure": ["|", "request failed"],
+          "loss": ["✖", "told of the loss"], "failure": ["|", "request failed"], "skipped": ["○", "step skipped"],
           "stale-write": ["▼", "stale write"], "fenced-write": ["▽", "write refused by fencing"],
         };
         const left = 70, laneHeight = 42, rowHeight = 22, letterWidth = 7, listLimit = 2000;
@@ -31,7 +31,7 @@ enum TimelineScript {
         const title = span => `<title>${period(span)}: ${escaped(span.text)}</title>`;
 
         function bar(span, y, height) {
-          const width = Math.max(x(span.to) - x(span.from), 1.5), hue = hues[Math.max(span.client, 0) % hues.length];
+          const width = Math.max(x(span.to) - x(span.from), 1.5), hue = hues[(span.client ?? 0) % hues.length];
           return `<rect class="${span.kind}" x="${x(span.from)}" y="${y}" width="${width}" height="${height}"
             fill="hsl(${hue} 70% 70%)">${title(span)}</rect>`;
         }
@@ -71,7 +71,7 @@ enum TimelineScript {
           right = Math.max(700, element("timeline").clientWidth) - 30;
           const lock = +element("lock").value;
           const spans = data.spans.filter(span => span.to >= view.from && span.from <= view.to)
-            .filter(span => lock < 0 || [-1, lock].includes(span.lock));
+            .filter(span => lock < 0 || (span.lock ?? lock) == lock);
           const faults = labels(spans.filter(span => span.lane === "faults"));
           const top = faults.height, bottom = top + data.lanes.length * laneHeight;
           const y = lane => top + data.lanes.indexOf(lane) * laneHeight;

@@ -26,6 +26,8 @@ package struct TraceRecord: Hashable, Sendable {
         case staleWrite = "stale-write"
         case fencedWrite = "fenced-write"
         case violation
+        /// A client could not follow a step of the script.
+        case skipped
     }
 
     package var at: Int64

@@ -69,4 +69,20 @@ struct AdapterLiveTests {
         #expect(result.count("grants") == 2)
         #expect(result.count("overlaps") == 0)
     }
+
+    @Test("an adapter runs several files, and must meet what they expect")
+    func expectations() async throws {
+        let simulator = try Simulator()
+        try simulator.folder.write(Self.adapter, to: "adapter")
+        let script = "nodes 1\nclients 1\nquarantine off\nat 0s client 1 releases\n"
+        try simulator.folder.write(script + "expect grants 0", to: "met")
+        try simulator.folder.write(script + "expect grants 1", to: "unmet")
+        let single = try await simulator("live --client 'sh adapter' unmet")
+        #expect(single.status == .exited(1))
+        #expect(single.text.contains("skipped the step `releases`"))
+        #expect(single.text.contains("do not apply to an adapter: quarantine"))
+        let both = try await simulator("live --client 'sh adapter' met unmet")
+        #expect(both.status != .exited(0))
+        #expect(both.text.contains("expected grants 1"), "\(both.text)")
+    }
 }
