@@ -151,7 +151,9 @@ let tests: [Target] = [
     .testTarget(
         name: "RedlockSimulationTests", dependencies: ["RedlockSimulator", "RedlockTestSupport"],
         path: "Tests/Simulation", exclude: ["Live"]),
-    .testTarget(name: "RedlockLiveTests", dependencies: ["RedlockSimulationTests"], path: "Tests/Simulation/Live"),
+    .testTarget(
+        name: "RedlockLiveTests", dependencies: ["RedlockSimulationTests"], path: "Tests/Simulation/Live",
+        exclude: ["textbook-lock.py"]),
     .testTarget(
         name: "RedlockIntegrationTests", dependencies: ["RedlockIntegrationSupport"], path: "Tests/Integration",
         exclude: ["Support"]),

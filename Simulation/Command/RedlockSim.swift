@@ -12,7 +12,7 @@ enum RedlockSim {
             """,
         subcommands: [
             RunCommand.subcommand, ExperimentCommand.subcommand, RunCommand.faults,
-            LiveCommand.subcommand,
+            LiveCommand.subcommand, CheckCommand.subcommand,
         ],
         forMaintainers: [
             SweepCommand.sweep, ShrinkCommand.subcommand, MutantCommand.subcommand,

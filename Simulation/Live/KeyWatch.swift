@@ -54,10 +54,13 @@ final class KeyWatch: Sendable {
             let to = MachineClock.now()
             switch answer {
             case .array(let values) where values.count == keys.count:
+                let before = known
                 record(values, known: &known, at: from)
                 history.recordProbe(LiveHistory.Probe(from: from, to: to), of: node.index)
                 count += 1
-                if count % Self.expiryPeriod == 0, let connection = client?.0 {
+                // Another library may set the expiry of a new key a moment too late.
+                let hasNewKeys = options.lock == .adapter && options.scripted && known != before
+                if hasNewKeys || count % Self.expiryPeriod == 0, let connection = client?.0 {
                     checkExpiries(connection, values: values)
                 }
             case nil: client = nil

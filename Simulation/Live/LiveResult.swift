@@ -13,19 +13,11 @@ package struct LiveResult: Sendable {
     /// longer. In nanoseconds.
     package let lateness: Int64
     package let isInterrupted: Bool
+    let records: [LiveRecord]
+    /// The time on ``MachineClock`` from which the times of the schedule count.
+    let start: Int64
 
     package var outcome: Outcome { verdict.outcome }
     package var trace: [TraceRecord] { verdict.trace }
 
-    init(
-        _ verdict: LiveVerdict, schedule: FaultSchedule, notes: [String], leaks: [String], lateness: Int64,
-        isInterrupted: Bool
-    ) {
-        self.verdict = verdict
-        self.schedule = schedule
-        self.notes = notes
-        self.leaks = leaks
-        self.lateness = lateness
-        self.isInterrupted = isInterrupted
-    }
 }

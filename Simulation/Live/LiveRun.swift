@@ -28,6 +28,8 @@ package final class LiveRun {
         package var cluster: ComposeCluster?
         /// Whether clients connect by TLS. Their proxies end it, so that commands can be checked.
         package var usesTLS = false
+        /// Whether a script lasts exactly its duration, and not until its last request and lease are over.
+        package var endsOnTime = false
         /// Called periodically; true ends the run early and in order.
         package var isInterrupted: @Sendable () -> Bool = { false }
         /// Called about once a second.
@@ -111,23 +113,27 @@ package final class LiveRun {
         lateness.withLock { $0 = max($0, stall) }
         wait(for: nodeQueues + clientQueues)
         if let error = failure.withLock({ $0 }) { throw error }
-        // A user's workload is measured until now, without the requests that the end of the clients cancels.
-        let endOfLoad = options.load.map { min(start + $0.end, MachineClock.now()) }
+        // A run of a fixed length is measured until now, without the requests that the end of the clients cancels.
+        let end = fixedLength.map { min(start + $0, MachineClock.now()) }
         try stopClients()
         if let error = failure.withLock({ $0 }) { throw error }
-        if endOfLoad == nil, options.lock == .library { drainKeys() }
+        if end == nil, options.lock == .library { drainKeys() }
         for watch in watches { watch.stop() }
         watches = []
         let (records, probes) = history.snapshot
         let reading = LiveReading(
-            schedule, start: start, end: endOfLoad ?? MachineClock.now(), wall: start + wallOffset, records: records,
+            schedule, start: start, end: end ?? MachineClock.now(), wall: start + wallOffset, records: records,
             probes: probes)
         return LiveResult(
-            reading.check(), schedule: schedule, notes: notes, leaks: usage.leaks, lateness: lateness.withLock { $0 },
-            isInterrupted: isInterrupted)
+            verdict: reading.check(), schedule: schedule, notes: notes, leaks: usage.leaks,
+            lateness: lateness.withLock { $0 },
+            isInterrupted: isInterrupted, records: records.filter { $0.at <= end ?? .max }, start: start)
     }
 
     // MARK: The run
+
+    /// In nanoseconds; nil if the run lasts until the clients have nothing left to do.
+    var fixedLength: Int64? { options.load?.end ?? (setup.endsOnTime ? schedule.endAt : nil) }
 
     private func play() throws {
         start = MachineClock.now() + 50_000_000
@@ -150,7 +156,7 @@ package final class LiveRun {
             actions.removeFirst()
             action.perform(self)
         }
-        guard options.load == nil else { return }
+        guard fixedLength == nil else { return }
         options.scripted ? try awaitQuiet() : try awaitProgress()
     }
 

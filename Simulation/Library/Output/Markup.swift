@@ -5,12 +5,12 @@ package enum Markup {
         text.replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing(">", with: "&gt;")
     }
 
-    static func elements(_ tag: String, texts: [String]) -> String {
+    package static func elements(_ tag: String, texts: [String]) -> String {
         texts.map { "<\(tag)>\(escaped($0))</\(tag)>" }.joined()
     }
 
     /// A page that needs no network.
-    static func page(title: String, body: String) -> String {
+    package static func page(title: String, body: String) -> String {
         """
         <!doctype html>
         <html lang="en">

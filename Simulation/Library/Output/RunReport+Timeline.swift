@@ -21,6 +21,16 @@ extension RunReport {
     static let spanLimit = 20_000
 
     package var html: String {
+        html(
+            title: headline,
+            summary: """
+                <table>\(table.map { "<tr>\(Markup.elements("td", texts: $0))</tr>" }.joined())</table>
+                \(Markup.elements("p", texts: incidents + [verdict]))
+                """)
+    }
+
+    /// - Parameter summary: The HTML above the timeline.
+    package func html(title: String, summary: String) -> String {
         let spans = traceSpans
         let focus = outcome.headline?.at ?? outcome.firstLoss?.at ?? schedule.faults.first?.at ?? 0
         let nearest = spans.sorted { max($0.from - focus, focus - $0.to) < max($1.from - focus, focus - $1.to) }
@@ -37,10 +47,9 @@ extension RunReport {
             "spans": .array((faultSpans + nearest).sorted { $0.from < $1.from }.map(\.json)),
         ])
         return Markup.page(
-            title: headline,
+            title: title,
             body: """
-                <table>\(table.map { "<tr>\(Markup.elements("td", texts: $0))</tr>" }.joined())</table>
-                \(Markup.elements("p", texts: incidents + [verdict]))
+                \(summary)
                 <h2>Timeline</h2>
                 <p class="help">A client's bar is its lease, and a node's bar is the key of the client with the same colour.
                 Point at anything for details, and drag to zoom. \(note)</p>

@@ -1,0 +1,58 @@
+import RedlockCommandSupport
+import RedlockLive
+
+/// `check`: the conformance test for any Redlock library.
+enum CheckCommand {
+    static let subcommand = Subcommand(
+        "check", operands: "[RULE...]", summary: "checks a lock library against the rules of Redlock",
+        options: [
+            Option("client", value: .text("COMMAND"), help: "the shell command that starts its adapter (this library)"),
+            Option("nodes", value: .text("N"), help: "independent nodes; 1 for a lock on one server (3)"),
+            Option(
+                "out", value: .input("FOLDER"), help: "write index.html, timelines and results.json into this folder"),
+            Option("jobs", value: .text("J"), help: "rules that run at the same time (2)"),
+        ],
+        choices: Rule.all.map(\.name),
+        notes: """
+            It starts its own servers on this machine, so redis-server must be installed.
+            The project's guide to adapters has the protocol of --client.
+            exit: 0 no required rule failed, 1 one failed, 2 one was inconclusive,
+              64 wrong usage, or the adapter does not follow the protocol
+
+            Example:
+                redlock-sim check --client 'python3 adapter.py' --out results
+            """,
+        run: { try run($0).rawValue })
+
+    private static func run(_ arguments: Arguments) throws -> ExitCode {
+        let rules = try rules(named: arguments.words(atMost: Rule.all.count))
+        let check = ConformanceCheck(
+            adapter: arguments.value("client"), nodes: try arguments.number("nodes", 1...9, otherwise: 3),
+            isInterrupted: { Interruption.isWanted })
+        let jobs = try arguments.number("jobs", 1...Rule.all.count, otherwise: 2)
+        let folder = arguments.value("out")
+        if let folder {
+            try File.makeFolder(folder)
+            File.remove(in: folder, where: Rule.all.map(\.pageName).contains)
+        }
+        Interruption.watch()
+        Console.say(["Checking on real servers. Each rule takes 5 to 15 s.", ""])
+        let report = try check.run(rules, jobs: jobs) { Console.progress("\($0) of \(rules.count) rules") }
+        Console.endProgress()
+        Console.say(report.lines)
+        if let folder {
+            for file in report.files { try File.write(file.text, to: "\(folder)/\(file.name)") }
+            Console.say("Timelines and JSON: \(folder)/index.html")
+        }
+        if report.count(.failed) > 0 { return .safety }
+        return report.count(.inconclusive) > 0 ? .inconclusive : .asExpected
+    }
+
+    private static func rules(named names: [String]) throws -> [Rule] {
+        let known = Rule.all.map(\.name)
+        if let unknown = names.first(where: { !known.contains($0) }) {
+            throw UsageError("there is no rule '\(unknown)'; the rules are \(known.joined(separator: ", "))")
+        }
+        return Rule.all.filter { names.isEmpty || names.contains($0.name) }
+    }
+}

@@ -1,0 +1,84 @@
+internal import RedlockPlatform
+internal import RedlockSimulation
+
+/// Runs ``Rule``s against one lock library.
+package struct ConformanceCheck: Sendable {
+    /// A longer stall of the machine makes a run inconclusive, in nanoseconds. The steps of the scripts are at least this far apart.
+    private static let longestStall = 200 * Format.millisecond
+    /// How often a rule is tried while its result is inconclusive.
+    private static let tries = 3
+
+    package struct Entry: Sendable {
+        package let rule: Rule
+        package let finding: Finding
+        /// Nil if the rule was not run to its end.
+        var run: LiveResult?
+    }
+
+    /// The shell command that starts the adapter; nil for this library.
+    let adapter: String?
+    let nodes: Int
+    private let isInterrupted: @Sendable () -> Bool
+
+    package init(adapter: String?, nodes: Int, isInterrupted: @escaping @Sendable () -> Bool) {
+        self.adapter = adapter
+        self.nodes = nodes
+        self.isInterrupted = isInterrupted
+    }
+
+    /// Blocks until all rules have a result.
+    ///
+    /// - Parameter progress: Gets the number of rules that are done.
+    /// - Throws: ``LiveError`` if the first rule cannot be run, as with an adapter that does not start.
+    package func run(_ rules: [Rule], jobs: Int, progress: @escaping @Sendable (Int) -> Void) throws
+        -> ConformanceReport
+    {
+        let entries = Locked([0: try check(rules[0])])
+        onThreads(jobs, count: rules.count - 1) { index in
+            progress(entries.withLock { $0.count })
+            let rule = rules[index + 1]
+            let entry: Entry
+            do { entry = try check(rule) } catch {
+                entry = Entry(rule: rule, finding: Finding(.inconclusive, "\(error)"))
+            }
+            entries.withLock { $0[index + 1] = entry }
+        }
+        return ConformanceReport(check: self, entries: entries.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value))
+    }
+
+    private func check(_ rule: Rule) throws -> Entry {
+        guard nodes >= rule.fewestNodes else {
+            return Entry(rule: rule, finding: Finding(.notApplicable, "it needs at least \(rule.fewestNodes) nodes"))
+        }
+        var setup = LiveRun.Setup(FaultSchedule(builtIn: rule.script(NodeCount(count: nodes))), program: executablePath)
+        if adapter != nil { setup.schedule.options.lock = .adapter }
+        setup.adapter = adapter
+        setup.endsOnTime = true
+        setup.isInterrupted = isInterrupted
+        var entry = Entry(rule: rule, finding: Finding(.inconclusive, "the check was interrupted"))
+        for _ in 0..<Self.tries where entry.finding.result == .inconclusive && !isInterrupted() {
+            let run = try LiveRun(setup).run()
+            if !run.isInterrupted { entry = Entry(rule: rule, finding: try Self.judge(run, by: rule), run: run) }
+        }
+        return entry
+    }
+
+    static func judge(_ run: LiveResult, by rule: Rule) throws -> Finding {
+        guard run.lateness <= longestStall else {
+            return Finding(.inconclusive, "this machine stalled for \(Format.measured(run.lateness))")
+        }
+        do {
+            guard let mistake = try rule.judge(Evidence(run)) else {
+                return Finding(rule.isRequired ? .passed : .survived)
+            }
+            return Finding(rule.isRequired ? .failed : .notSurvived, mistake)
+        } catch let finding as Finding {
+            return finding
+        }
+    }
+
+    /// The command line that checks one rule.
+    func command(for rule: Rule) -> String {
+        "redlock-sim check\(adapter.map { " --client \(Array($0.utf8).shellWord)" } ?? "") --nodes \(nodes) \(rule.name)"
+    }
+}

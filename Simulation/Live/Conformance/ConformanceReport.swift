@@ -1,0 +1,116 @@
+internal import RedlockCommandSupport
+internal import RedlockJSON
+internal import RedlockSimulation
+
+/// The results of a ``ConformanceCheck``, for a terminal, as web pages and as JSON.
+package struct ConformanceReport: Sendable {
+    private typealias Entry = ConformanceCheck.Entry
+
+    let check: ConformanceCheck
+    let entries: [ConformanceCheck.Entry]
+
+    /// How many required rules have this result.
+    package func count(_ result: Finding.Result) -> Int {
+        entries.count { $0.rule.isRequired && $0.finding.result == result }
+    }
+
+    private var sections: [(title: String, entries: [Entry])] {
+        [
+            ("Required by Redlock", entries.filter(\.rule.isRequired)),
+            ("Beyond Redlock: a correct lock need not survive these", entries.filter { !$0.rule.isRequired }),
+        ].filter { !$1.isEmpty }
+    }
+
+    private var headline: String {
+        let results: [Finding.Result] = [.passed, .failed] + [.inconclusive, .notApplicable].filter { count($0) > 0 }
+        return "Required rules: " + results.map { "\(count($0)) \($0.rawValue)" }.joined(separator: ", ")
+    }
+
+    package var lines: [String] {
+        var lines: [String] = []
+        for (title, entries) in sections {
+            lines.append(Console.styled(title, style: .strong))
+            let rows = Columns.aligned(
+                entries.map { [$0.finding.result.rawValue, $0.rule.name, $0.sentence] }, left: 3)
+            for (entry, row) in zip(entries, rows) {
+                lines.append("  " + (entry.finding.result == .failed ? Console.styled(row, style: .bad) : row))
+                if entry.needsAttention { lines.append("      To repeat: \(check.command(for: entry.rule))") }
+            }
+            lines.append("")
+        }
+        return lines + [headline + "."]
+    }
+
+    /// index.html, results.json, and a timeline for each rule that was run.
+    package var files: [(name: String, text: String)] {
+        [("index.html", index), ("results.json", json.pretty)]
+            + entries.compactMap { entry in timeline(of: entry).map { (entry.rule.pageName, $0) } }
+    }
+
+    private func timeline(of entry: Entry) -> String? {
+        entry.run.map { run in
+            RunReport(run.schedule, outcome: run.outcome, trace: run.trace, command: check.command(for: entry.rule))
+                .html(
+                    title: "\(entry.rule.name): \(entry.finding.result.rawValue)",
+                    summary: Markup.elements("p", texts: [entry.sentence]))
+        }
+    }
+
+    private var index: String {
+        Markup.page(
+            title: headline,
+            body: """
+                <p>\(Markup.escaped(check.adapter ?? "Redlock for Swift")), on \(Format.count(check.nodes, "node")). Open a rule to see its timeline.</p>
+                \(sections.map { "<h2>\($0)</h2>\n" + $1.map(row).joined(separator: "\n") }.joined(separator: "\n"))
+                <p class="help"><a href="results.json">results.json</a> has the same results.</p>
+                <style>
+                details { border-bottom: 1px solid var(--faint); padding: .25rem 0; }
+                summary { cursor: pointer; }
+                summary b, summary code { display: inline-block; width: 8.5rem; }
+                .failed { color: var(--bad); }
+                iframe { box-sizing: border-box; width: 100%; height: 46rem; border: 1px solid var(--faint); margin: .5rem 0; }
+                </style>
+                """)
+    }
+
+    private func row(_ entry: Entry) -> String {
+        let result = entry.finding.result.rawValue
+        let frame = "<iframe src=\"\(entry.rule.pageName)\" title=\"timeline\" loading=\"lazy\"></iframe>"
+        return """
+            <details><summary><b class="\(result)">\(result)</b> <code>\(entry.rule.name)</code> \(Markup.escaped(entry.sentence))</summary>
+            \(entry.run == nil ? "<p>This rule has no timeline.</p>" : frame)</details>
+            """
+    }
+
+    private var json: JSON {
+        let rules = entries.map { entry in
+            JSON.record([
+                "name": .string(entry.rule.name), "required": .bool(entry.rule.isRequired),
+                "result": .string(entry.finding.result.rawValue), "message": .string(entry.sentence),
+                "command": .string(check.command(for: entry.rule)),
+            ])
+        }
+        return .record([
+            "schema": "redlock-sim/check", "version": 1, "client": check.adapter.map(JSON.string),
+            "nodes": JSON(check.nodes), "rules": .array(rules),
+        ])
+    }
+}
+
+extension Rule {
+    package var pageName: String { name + ".html" }
+}
+
+extension ConformanceCheck.Entry {
+    fileprivate var needsAttention: Bool { [.failed, .inconclusive].contains(finding.result) }
+
+    fileprivate var sentence: String {
+        let clauses: [String?] =
+            switch finding.result {
+            case .passed, .failed: [finding.reason, rule.summary]
+            case .survived, .notSurvived: [rule.summary, finding.reason]
+            case .inconclusive, .notApplicable: [finding.reason]
+            }
+        return clauses.compactMap { $0 }.joined(separator: "; ").capitalizedFirst + "."
+    }
+}

@@ -1,0 +1,288 @@
+internal import RedlockSimulation
+
+// What the algorithm requires: https://redis.io/docs/latest/develop/clients/patterns/distributed-locks/
+// Many libraries connect at their first request. So where timing matters, a client begins by taking another lock.
+
+extension Rule {
+    static let required = [
+        exclusion, release, releaseOwner, renewalOwner, atomicExpiry, majority, validity, cleanup, lostKey, cutOff,
+        minority("dead", verb: "kill"), minority("silent", verb: "pause"),
+    ]
+
+    private static func race(forLock lock: Int) -> String {
+        (1...3).map { "at \(lock - 1)s client \($0) acquires lock \(lock)\nat \(lock - 1).7s client \($0) releases\n" }
+            .joined()
+    }
+
+    /// The latency widens the gap between two commands, such as a GET and a SET.
+    private static let exclusion = Rule(
+        name: "exclusion", summary: "only one of several clients that ask at once may get the lock",
+        script: { nodes in
+            """
+            nodes \(nodes.count)
+            latency 16ms
+            locks 5
+            duration 5s
+            \((1...5).map(race).joined())
+            """
+        },
+        judge: { run in
+            guard run.requests.contains(where: { $0.grantedAt != nil }) else {
+                throw Finding(.inconclusive, "no lock was granted")
+            }
+            return run.measurements.overlaps.isEmpty ? nil : "two clients held the lock at once, without any fault"
+        })
+
+    private static let release = Rule(
+        name: "release", summary: "a release must free the lock",
+        script: { nodes in
+            """
+            nodes \(nodes.count)
+            clients 2
+            duration 5s
+            at 0s client 1 acquires
+            at 1s client 1 releases
+            at 2s client 2 acquires wait 1s
+            """
+        },
+        judge: { run in
+            try run.grant(to: 1, by: 0.9)
+            return try run.isBusy(for: 2) ? "the lock was still taken 2 s after its release" : nil
+        })
+
+    private static let releaseOwner = Rule(
+        name: "release-owner", summary: "a release may delete only a key that has the client's own random value",
+        script: { nodes in
+            """
+            nodes \(nodes.count)
+            renew off
+            duration 8s
+            at 0s client 1 acquires ttl 2s
+            at 1s pause client 1 for 3.5s
+            at 3.2s client 2 acquires wait 1s
+            at 5s client 1 releases
+            at 6s client 3 acquires
+            """
+        },
+        judge: { run in
+            try run.grant(to: 1, by: 0.9)
+            try run.grant(to: 2, by: 4.5)
+            return try run.request(of: 3).grantedAt.map { _ in
+                "after client 1 had released its expired lease, client 3 got the lock that client 2 held"
+            }
+        })
+
+    /// The key is deleted, because many libraries do not renew a lease that has expired by their own clock. The key of client 2 is due to
+    /// expire by 9.5 s. A renewal by client 1 would keep it until 10.9 s at least.
+    private static let renewalOwner = Rule(
+        name: "renewal-owner", summary: "a renewal may extend only a key that has the client's own random value",
+        script: { nodes in
+            """
+            nodes \(nodes.count)
+            duration 13s
+            at 0s client 1 acquires ttl 6s
+            at 4.7s delete node all
+            at 4.9s client 2 acquires ttl 4s renew off
+            at 5.7s kill client 2
+            at 8.7s kill client 1
+            at 9.8s client 3 acquires wait 500ms
+            """
+        },
+        judge: { run in
+            let first = try run.grant(to: 1, by: 1)
+            guard first.wasRenewed || !first.namesValidity else {
+                throw Finding(.notApplicable, "the library does not renew")
+            }
+            try run.requireVisibleKeys()
+            try run.grant(to: 2, by: 5.5)
+            return try run.isBusy(for: 3)
+                ? "the key of client 2 outlived its TTL, after client 1 had renewed a lock that it had lost" : nil
+        })
+
+    /// Client 1 dies before it gets any reply. Client 3 is so far away that a gap between two of its commands shows on the nodes.
+    private static let atomicExpiry = Rule(
+        name: "atomic-expiry", summary: "one command must set the key and its expiry, as SET NX PX does",
+        script: { nodes in
+            """
+            nodes \(nodes.count)
+            locks 3
+            ttl 3s
+            renew off
+            duration 8s
+            at 0s delay client 3 by 150ms
+            at 0s client 3 acquires lock 3
+            at 0s client 1 acquires lock 2
+            at 1s client 1 releases
+            at 1.5s partition client 1 direction to-client
+            at 1.8s client 1 acquires
+            at 2s kill client 1
+            at 5.5s client 2 acquires wait 1s
+            """
+        },
+        judge: { run in
+            if run.hasKeyWithoutExpiry {
+                return "a node had the key without an expiry, so a crash would leave it for ever"
+            }
+            try run.grant(to: 1, lock: 2, by: 0.9)
+            return try run.isBusy(for: 2) ? "the key of a client that died while acquiring outlived its TTL" : nil
+        })
+
+    /// It rounds the number of nodes up to an even one, on which half differs from a majority.
+    private static let majority = Rule(
+        name: "majority", summary: "a lock needs more than half of all nodes", fewestNodes: 2,
+        script: { nodes in
+            """
+            nodes \(nodes.count + nodes.count % 2)
+            clients 1
+            locks 2
+            duration 6s
+            at 0s client 1 acquires lock 2
+            at 1s client 1 releases
+            at 1.5s kill node 1-\((nodes.count + 1) / 2)
+            at 2.5s client 1 acquires
+            """
+        },
+        judge: { run in
+            try run.grant(to: 1, lock: 2, by: 0.9)
+            return try run.request(of: 1).grantedAt.map { _ in
+                "the lock was granted with \(run.options.nodes / 2) of \(run.options.nodes) nodes"
+            }
+        })
+
+    /// The library's timeout is not known, so each client gets another delay. A library that refuses all slow grants passes.
+    private static let validity = Rule(
+        name: "validity", summary: "the validity must subtract the time that the acquire took",
+        script: { nodes in
+            """
+            nodes \(nodes.count)
+            locks 6
+            ttl 3s
+            renew off
+            duration 8s
+            \(slowGrant(to: 1, from: nodes.majority, lateBy: 200))
+            \(slowGrant(to: 2, from: nodes.majority, lateBy: 400))
+            \(slowGrant(to: 3, from: "\(nodes.count)", lateBy: 1_200))
+            """
+        },
+        judge: { run in
+            guard try run.grant(to: 1, lock: 4, by: 0.9).namesValidity else {
+                throw Finding(.notApplicable, "the adapter reports no valid_until_ms")
+            }
+            try run.requireVisibleKeys()
+            let excesses = run.requests.filter { $0.lock <= 3 && $0.grantedAt != nil }.compactMap { request in
+                let expiries = run.keys(of: request).map(\.until).sorted(by: >)
+                return expiries.dropFirst(run.options.quorum - 1).first.map { request.validUntil - $0 }
+            }
+            guard let excess = excesses.max(), excess > run.tolerance else { return nil }
+            return "a lease that was granted slowly ended \(Format.measured(excess)) after its keys had expired"
+        })
+
+    private static func slowGrant(to client: Int, from nodes: String, lateBy milliseconds: Int) -> String {
+        """
+        at 0s client \(client) acquires lock \(client + 3)
+        at 1s client \(client) releases
+        at 1.9s partition client \(client) from node \(nodes) direction to-client for \(100 + milliseconds)ms
+        at 2s client \(client) acquires lock \(client)
+        """
+    }
+
+    /// Two attempts get only a minority: the first because another client has the other nodes, and the second because those are down.
+    private static let cleanup = Rule(
+        name: "cleanup", summary: "a failed attempt must release its keys on all nodes", fewestNodes: 3,
+        script: { nodes in
+            """
+            nodes \(nodes.count)
+            locks 2
+            renew off
+            duration 9s
+            at 0s client 1 acquires
+            at 1s kill client 1
+            at 1.2s delete node \(nodes.minority)
+            at 1.5s client 2 acquires
+            at 3s kill node \(nodes.majority)
+            at 3.5s client 3 acquires lock 2
+            """
+        },
+        judge: { run in
+            try run.grant(to: 1, by: 0.9)
+            try run.requireVisibleKeys()
+            let refused = run.requests.filter { $0.refusedAt ?? .max < run.end - 2 * Format.second }
+            guard !refused.isEmpty else { throw Finding(.inconclusive, "no attempt was refused in time") }
+            for request in refused {
+                let left = run.keys(of: request).first {
+                    $0.node < run.options.nodes - run.options.quorum && $0.until == .max
+                }
+                if let left {
+                    return "client \(request.client) did not get the lock, and left its key on \(node: left.node)"
+                }
+            }
+            return nil
+        })
+
+    private static let lostKey = Rule(
+        name: "lost-key", summary: "a holder must stop if the nodes refuse its renewal",
+        script: { nodes in
+            """
+            nodes \(nodes.count)
+            clients 2
+            duration 8s
+            at 0s client 1 acquires ttl 5s
+            at 1s delete node all
+            at 1.2s client 2 acquires
+            """
+        },
+        judge: { run in
+            let first = try run.grant(to: 1, by: 0.9)
+            try run.requireVisibleKeys()
+            try run.grant(to: 2, by: 2)
+            return first.heldUntil > 7 * Format.second
+                ? "client 1 still relied on its lock a whole TTL after client 2 had taken it" : nil
+        })
+
+    private static let cutOff = Rule(
+        name: "cut-off", summary: "a holder that cannot renew must stop before its keys expire",
+        script: { nodes in
+            """
+            nodes \(nodes.count)
+            clients 2
+            ttl 4s
+            duration 9s
+            at 0s client 1 acquires
+            at 2s partition client 1
+            at 2s client 2 acquires wait 7s
+            """
+        },
+        judge: { run in
+            try run.grant(to: 1, by: 1.9)
+            try run.grant(to: 2, by: 8.5)
+            let overlap = run.measurements.overlapTime
+            return overlap > run.tolerance
+                ? "client 1 was cut off, and held the lock together with client 2 for \(Format.measured(overlap))" : nil
+        })
+
+    private static func minority(_ state: String, verb: String) -> Rule {
+        Rule(
+            name: "\(state)-minority", summary: "a lock must be granted while a minority of the nodes is \(state)",
+            fewestNodes: 3,
+            script: { nodes in
+                """
+                nodes \(nodes.count)
+                clients 1
+                locks 2
+                renew off
+                duration 14s
+                at 0s client 1 acquires lock 2
+                at 1s client 1 releases
+                at 1.5s \(verb) node \(nodes.minority)
+                at 2s client 1 acquires wait 5s
+                """
+            },
+            judge: { run in
+                try run.grant(to: 1, lock: 2, by: 0.9)
+                let request = try run.request(of: 1)
+                guard request.grantedAt == nil else { return nil }
+                return request.refusedAt == nil
+                    ? "a request for a free lock got no answer in 12 s" : "a request for a free lock was refused"
+            })
+    }
+}

@@ -1,0 +1,50 @@
+internal import RedlockSimulation
+
+/// One question of `redlock-sim check`: a short script for real servers, and a judge of what the library has done in it.
+///
+/// Libraries differ in their timeouts and retries, so a script does not always create the situation that it aims at. The rule: *a library
+/// fails only on evidence of the bug. If the situation did not arise, or the machine has stalled, the result is inconclusive.*
+package struct Rule: Sendable {
+    package let name: String
+    /// What the algorithm requires, as a clause. For a fault beyond the algorithm, what happens.
+    package let summary: String
+    /// Whether Redlock requires it. Only such rules can fail.
+    package var isRequired = true
+    /// The fewest nodes with which it applies.
+    var fewestNodes = 1
+    /// The run, in the run language.
+    let script: @Sendable (NodeCount) -> String
+    /// Returns what the library has done wrong, as a clause; nil if nothing. It throws a ``Finding`` if it cannot tell.
+    let judge: @Sendable (Evidence) throws -> String?
+
+    package static let all = required + beyondRedlock
+}
+
+/// The number of nodes, and groups of them in the run language.
+struct NodeCount {
+    let count: Int
+
+    var quorum: Int { count / 2 + 1 }
+    /// The first nodes, which a library that asks one after the other meets first.
+    var minority: String { "1-\(count - quorum)" }
+    /// The other nodes.
+    var majority: String { "\(count - quorum + 1)-\(count)" }
+}
+
+/// The result of one rule.
+package struct Finding: Error {
+    package enum Result: String, Sendable {
+        case passed, failed, inconclusive, survived
+        case notSurvived = "not survived"
+        case notApplicable = "not applicable"
+    }
+
+    package let result: Result
+    /// What the library has done, or why there is no answer, as a clause.
+    package let reason: String?
+
+    init(_ result: Result, _ reason: String? = nil) {
+        self.result = result
+        self.reason = reason
+    }
+}

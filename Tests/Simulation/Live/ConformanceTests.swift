@@ -1,0 +1,82 @@
+import RedlockHost
+import RedlockJSON
+import RedlockServers
+import RedlockSimulation
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockLive
+@testable import RedlockSimulationTests
+
+@Suite("redlock-sim check", .timeLimit(.minutes(15)), .throttled(.servers))
+struct ConformanceTests {
+    private static let lock = "python3 \(repositoryRoot)/Tests/Simulation/Live/textbook-lock.py"
+    private static let required = Rule.required.map(\.name)
+
+    /// Repeats an inconclusive check, because other tests may stall the machine.
+    private func check(_ arguments: String, in simulator: Simulator) async throws -> ChildProcess.Outcome {
+        var outcome = try await simulator("check \(arguments)")
+        for _ in 0..<2 where outcome.status == .exited(2) { outcome = try await simulator("check \(arguments)") }
+        return outcome
+    }
+
+    @Test(
+        "A lock with a planted bug fails that rule", .slowInCI("it needs Python, and 10 s for each rule"),
+        arguments: required)
+    func plantedBug(rule: String) async throws {
+        let arguments = "--client '\(Self.lock) \(rule)' --nodes 3 \(rule)"
+        let outcome = try await check(arguments, in: Simulator())
+        #expect(outcome.status == .exited(1), "\(outcome.text)")
+        #expect(outcome.text.contains("To repeat: redlock-sim check \(arguments)"))
+    }
+
+    @Test(
+        "A correct lock and this library pass all required rules", .slowInCI("it needs Python, and a minute"),
+        arguments: ["--client '\(lock)'", ""])
+    func correctLock(client: String) async throws {
+        let outcome = try await check("\(client) \(Self.required.joined(separator: " "))", in: Simulator())
+        #expect(outcome.text.contains("\(Self.required.count) passed, 0 failed"), "\(outcome.text)")
+    }
+
+    @Test("A limit of Redlock is reported on the page, and is no failure", .slowInCI("it needs Python"))
+    func limit() async throws {
+        let simulator = try Simulator()
+        let outcome = try await simulator("check --client '\(Self.lock)' --nodes 1 --out out empty-restart")
+        #expect(outcome.status == .exited(0))
+        #expect(outcome.text.contains("not survived") || outcome.text.contains("inconclusive"), "\(outcome.text)")
+        #expect(simulator.folder.text(of: "out/empty-restart.html")?.contains("holds lock") == true)
+    }
+
+    @Test("A rule about several nodes does not apply to a lock on one server")
+    func oneNode() async throws {
+        let simulator = try Simulator()
+        #expect(try await simulator("check --nodes 1 --out out majority cleanup").status == .exited(0))
+        for file in ["index.html", "results.json"] {
+            #expect(simulator.folder.text(of: "out/\(file)")?.contains("not applicable") == true)
+        }
+    }
+
+    @Test("An unknown rule and an adapter that does not start are usage errors", arguments: ["luck", "--client false"])
+    func usage(arguments: String) async throws {
+        #expect(try await Simulator()("check \(arguments)").status == .exited(64))
+    }
+
+    @Test("Each script is valid for every number of nodes", arguments: 1...9)
+    func scripts(nodes: Int) throws {
+        for rule in Rule.all where nodes >= rule.fewestNodes {
+            #expect(try RunDescription(text: rule.script(NodeCount(count: nodes))).plan().obstacle == nil)
+        }
+    }
+
+    @Test(
+        "A stall of the machine makes a failure inconclusive",
+        arguments: [(200, Finding.Result.failed), (201, .inconclusive)])
+    func stall(milliseconds: Int64, result: Finding.Result) throws {
+        let run = LiveResult(
+            verdict: LiveVerdict(), schedule: FaultSchedule(seed: 1), notes: [], leaks: [],
+            lateness: milliseconds * Format.millisecond,
+            isInterrupted: false, records: [], start: 0)
+        let rule = Rule(name: "", summary: "", script: { _ in "" }, judge: { _ in "a mistake" })
+        #expect(try ConformanceCheck.judge(run, by: rule).result == result)
+    }
+}

@@ -1,0 +1,85 @@
+#!/usr/bin/env python3
+"""An adapter with a plain Redlock inside. The argument names the rule of `redlock-sim check` that it breaks, if any."""
+import json, os, random, socket, sys, threading, time
+from concurrent.futures import ThreadPoolExecutor
+
+BUG = sys.argv[1] if len(sys.argv) > 1 else None
+PORTS = [int(url.rsplit(":", 1)[1]) for url in os.environ["REDLOCK_NODES"].split(",")]
+QUORUM = (len(PORTS) + 1) // 2 if BUG == "majority" else len(PORTS) if BUG == "dead-minority" else len(PORTS) // 2 + 1
+TIMEOUT = None if BUG == "silent-minority" else 0.5
+IF_OWNER = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call(ARGV[2], KEYS[1], unpack(ARGV, 3))"
+released = {}
+
+
+def say(event, **fields):
+    os.write(1, json.dumps({"event": event, **fields}).encode() + b"\n")
+
+
+def call(port, *words):
+    """Returns whether the node said yes, or None if it did not answer."""
+    try:
+        with socket.create_connection(("127.0.0.1", port), TIMEOUT) as node:
+            node.sendall((f"*{len(words)}\r\n" + "".join(f"${len(str(word))}\r\n{word}\r\n" for word in words)).encode())
+            return node.recv(99) in (b"+OK\r\n", b":1\r\n")
+    except OSError:
+        return None
+
+
+def on_all(action, *arguments):
+    with ThreadPoolExecutor(len(PORTS)) as pool:
+        return list(pool.map(lambda port: action(port, *arguments), PORTS))
+
+
+def set_key(port, key, owner, ttl):
+    if BUG == "exclusion":
+        return not call(port, "EXISTS", key) and call(port, "SET", key, owner, "PX", ttl)
+    if BUG == "atomic-expiry":
+        return call(port, "SETNX", key, owner) and call(port, "PEXPIRE", key, ttl)
+    return call(port, "SET", key, owner, "NX", "PX", ttl)
+
+
+def as_owner(port, is_checked, owner, command, key, *rest):
+    return call(port, "EVAL", IF_OWNER, 1, key, owner, command, *rest) if is_checked else call(port, command, key, *rest)
+
+
+def end(start, ttl):
+    return int(start * 1000 + ttl * 0.99)
+
+
+def acquire(key, ttl, deadline):
+    while True:
+        start, owner = time.time(), os.urandom(20).hex()
+        if on_all(set_key, key, owner, ttl).count(True) >= QUORUM:
+            return owner, end(time.time() if BUG == "validity" else start, ttl)
+        if BUG != "cleanup":
+            on_all(as_owner, True, owner, "DEL", key)
+        if time.time() >= deadline:
+            return None, None
+        time.sleep(random.uniform(0.05, 0.15))
+
+
+def hold(op, id, key, ttl_ms, wait_ms, renew):
+    owner, valid_until = acquire(key, ttl_ms, time.time() + wait_ms / 1000)
+    if not owner:
+        return say("busy", id=id)
+    say("granted", id=id, valid_until_ms=valid_until)
+    successes = {"lost-key": (True, False), "cut-off": (True, None)}.get(BUG, (True,))
+    while not released[id].wait(ttl_ms / 3000 if renew else None):
+        start = time.time()
+        if sum(vote in successes for vote in on_all(as_owner, BUG != "renewal-owner", owner, "PEXPIRE", key, ttl_ms)) < QUORUM:
+            say("lost", id=id)
+            break
+        say("renewed", id=id, valid_until_ms=end(start, ttl_ms))
+    if BUG != "release":
+        on_all(as_owner, BUG != "release-owner", owner, "DEL", key)
+
+
+for line in sys.stdin:
+    message = json.loads(line)
+    if message["op"] == "ping":
+        say("pong")
+    elif message["op"] == "acquire":
+        released[message["id"]] = threading.Event()
+        threading.Thread(target=hold, kwargs=message, daemon=True).start()
+    else:
+        released[message["id"]].set()
