@@ -66,9 +66,9 @@ package struct ConformanceReport: Sendable {
                 <style>
                 details { border-bottom: 1px solid var(--faint); padding: .25rem 0; }
                 summary { cursor: pointer; }
-                summary b, summary code { display: inline-block; width: 8.5rem; }
+                summary b, summary code { display: inline-block; width: 9.5rem; }
                 .failed { color: var(--bad); }
-                iframe { box-sizing: border-box; width: 100%; height: 46rem; border: 1px solid var(--faint); margin: .5rem 0; }
+                iframe { box-sizing: border-box; width: 100%; height: 52rem; border: 1px solid var(--faint); margin: .5rem 0; }
                 </style>
                 """)
     }
