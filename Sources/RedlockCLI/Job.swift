@@ -5,8 +5,8 @@ import RedlockPlatform
 /// The command and its ``Descendants``. It is started once, gets signals, and is waited for.
 ///
 /// A program with workers stops them in its own order, so *while the lock is healthy, a signal goes only to the command*, as under tini and
-/// Docker. When the command has ended, its orphans take its place, and each gets one SIGTERM if a stop was requested. Only the end of the lock
-/// stops all descendants at once.
+/// Docker. When the command has ended, its orphans take its place, and each gets one SIGTERM if a stop was requested.
+/// The end of the lock stops all descendants at once.
 @MainThread
 final class Job {
     struct StartError: Error, CustomStringConvertible {
@@ -54,7 +54,7 @@ final class Job {
         let termination: Termination?
         /// A signal that may have cut the work short.
         let interruption: Int32?
-        /// Whether INT or QUIT ended the command: it died of the signal, exited with 0, or ended right after it.
+        /// Whether INT or QUIT ended the command: it died of the signal, stopped gracefully, or ended right after it.
         let wasEndedByUser: Bool
         /// Whether it ended after a loss, while the nodes still kept other clients out.
         var stoppedInTime = false
@@ -123,11 +123,11 @@ final class Job {
     private var interruptions: [Int32: ContinuousClock.Instant] = [:]
     /// The caller that is resumed when the command has ended.
     private var waiting: CheckedContinuation<Void, Never>?
-    /// This program was asked to stop, and waits for the command to stop.
-    private var isStopWanted = false
+    /// This program has got SIGTSTP, and waits until the command is suspended.
+    private var isSuspendWanted = false
     /// The signals that came from a key. A later `kill` changes nothing, because a wrapper may pass the same key on.
     private var keySignals: Set<Int32> = []
-    /// Whether the command has ended because it was asked to.
+    /// Whether a key, QUIT or HUP counts as a request to stop. Unlike TERM, these have other meanings for a command that survives them.
     private var hasEndedOnRequest = false
     private var failedAfter: Duration?
     /// A signal that came before the command was started.
@@ -230,7 +230,9 @@ extension Job {
         log.commandEnded(exitCode: code)
 
         let end = CommandEnd(exitCode: code, time: .now, key: key)
-        hasEndedOnRequest = wasCausedByUser(end) || status == .signalled(SIGHUP)
+        // With `--forever`, a command that dies of HUP has crashed, and is started again.
+        let hasHungUp = status == .signalled(SIGHUP) && settings.descendantPolicy != .ended
+        hasEndedOnRequest = wasCausedByUser(end) || hasHungUp
         if settings.descendantPolicy == .ended, !isStopping, termination == nil {
             terminateDescendants(of: child)
             killTime = end.time + settings.grace
@@ -264,7 +266,9 @@ extension Job {
     /// Whether this signal came, and the command died of it, stopped gracefully, or did not outlive it by the reaction time.
     private func wasCaused(_ end: CommandEnd, by signal: Int32) -> Bool {
         guard let signalTime = interruptions[signal] else { return false }
-        return [0, ExitCode.signal(signal)].contains(end.exitCode) || end.time - signalTime < Self.reactionTime
+        // A job exits with 0 when it is done, also after the QUIT of a thread dump. A service does so only on request.
+        let isGraceful = end.exitCode == 0 && settings.descendantPolicy == .ended
+        return isGraceful || end.exitCode == ExitCode.signal(signal) || end.time - signalTime < Self.reactionTime
     }
 
     /// Whether a signal of this program, and no key, may have killed the command. Some commands turn TERM into INT.
@@ -283,7 +287,7 @@ extension Job {
 // MARK: - The end of the lock
 
 extension Job {
-    /// Ends the command because the lock is lost: SIGTERM to its whole group, and SIGKILL when the grace period is
+    /// Ends the command because the lock is lost: SIGTERM to all descendants, and SIGKILL when the grace period is
     /// over.
     ///
     /// - Parameter loss: The reason for the loss. It is printed at once if the command cannot be ended.
@@ -349,11 +353,13 @@ extension Job {
     private func waitForDescendants(of child: ChildProcess, hasFailed: Bool) async {
         var noticeTime: ContinuousClock.Instant? = .now + Self.noticeDelay
         var areAbandoned = false
+        var hasCutWork = false
         while needsLock {
             // What looks like daemons may be the workers of a parent that has crashed.
             areAbandoned = areAbandoned || hasFailed && descendants.areDaemons(of: child)
             let terminatesOrphans = isStopping || areAbandoned
-            if terminatesOrphans, descendants.terminateOrphans(of: child), !hasFailed {
+            if terminatesOrphans, descendants.terminateOrphans(of: child), !hasFailed, !hasCutWork {
+                hasCutWork = true
                 // The exit code 0 says nothing about their work.
                 interruptions[SIGTERM] = .now
                 log.warning(
@@ -470,7 +476,7 @@ extension Job {
         let isForGroup = signal.isFromTerminal || signal.isKey || signal.number == SIGHUP && terminal.hasHungUp
         if settings.signalsAll, signal.number == SIGTERM {
             try descendants.signal(SIGTERM, of: child)
-        } else if settings.signalsAll || isForGroup {
+        } else if settings.signalsAll && child.hasGroup || isForGroup {
             try child.signalGroup(signal.number)
         } else if runningChild == nil {
             descendants.signalOrphans(signal.number, of: child)
@@ -503,8 +509,8 @@ extension Job {
         // Some programs react to SIGTSTP by stopping themselves with SIGSTOP. Otherwise a user sent the SIGSTOP; then
         // the holder's work is not done, and the lock is kept.
         let isJobControl = wantsTerminal || signal == SIGTSTP || hasTerminal
-        guard terminal.exists || isStopWanted, isJobControl else { return }
-        isStopWanted = false
+        guard terminal.exists || isSuspendWanted, isJobControl else { return }
+        isSuspendWanted = false
         guard stopGroup(of: child) else { return }
         terminal.takeBack(from: child.id)
         // An outer `redlock run` may have the terminal, and hands it to a group that is stopped for it.
@@ -566,7 +572,7 @@ extension Job {
             if let leader { try? descendants.signal(SIGCONT, of: leader) }
             return
         }
-        isStopWanted = true
+        isSuspendWanted = true
         try? child.signalGroup(SIGTSTP)
     }
 }

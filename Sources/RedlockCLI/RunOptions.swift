@@ -34,7 +34,8 @@ struct RunOptions: Sendable {
         [
             Option("ttl", value: .text("TIME"), help: "how long a dead holder blocks (30s)").orVariable("REDLOCK_TTL"),
             Option(
-                "wait", short: "w", value: .text("TIME"), help: "wait for a holder, or `forever` (ttl + 5s, min 35s)"
+                "wait", short: "w", value: .text("TIME"),
+                help: "wait for a holder, or `forever` (ttl + 5s, min 35s; with --once, while that run is under way)"
             ).also(
                 "timeout"),
             Option("nonblock", short: "n", help: "do not wait for a holder, only for a quarantine or a retry").also(
@@ -55,9 +56,11 @@ struct RunOptions: Sendable {
             Option(
                 "grace", value: .text("TIME"),
                 help: "time from SIGTERM to SIGKILL after a loss (a tenth of the ttl, or of a shorter --max-hold)"),
-            Option("signal-all", help: "pass signals on to the descendants of COMMAND too"),
+            Option("signal-all", help: "pass SIGTERM on to all descendants, and other signals to the process group"),
             Option("release-at-exit", help: "release when COMMAND ends, though its descendants run on"),
-            Option("trust-exit-code", help: "exit code 0 is a success even after SIGTERM"),
+            Option(
+                "trust-exit-code",
+                help: "exit code 0 is a success even after SIGTERM, unless an orphan had to be stopped"),
             ClientOptions.holder,
             Option("json", help: "print events to standard error as lines of JSON"),
             Option("verbose", short: "v", help: "print events to standard error as lines of text"),
