@@ -31,7 +31,7 @@ enum LiveScenarioCommand {
         }
         let live = scenarios.filter { $0.obstacle == nil }
         Console.say(
-            "\(live.count) scenarios on real servers, \(times) times each, \(jobs) at a time; those with short timeouts \(stretch) times as slow"
+            "\(live.count) scenarios on real servers, \(Format.count(times, "time")) each, \(jobs) at a time; those with short timeouts \(stretch) times as slow"
         )
         let trials = Locked<[[Trial]]>(Array(repeating: [], count: live.count))
         onThreads(jobs, count: live.count * times) { number in
@@ -69,7 +69,7 @@ enum LiveScenarioCommand {
     }
 
     private static func report(_ scenarios: [Scenario], trials: [[Trial]], times: Int) -> ExitCode {
-        let width = scenarios.reduce(0) { max($0, $1.name.count) }
+        let width = scenarios.reduce("scenario".count) { max($0, $1.name.count) }
         func row(_ cells: [String]) -> String {
             let padded = zip(cells, [width, 17, 17]).map { cell, width in
                 cell + String(repeating: " ", count: max(0, width - cell.count))

@@ -145,6 +145,8 @@ extension LiveRun {
             onNodes(of: fault) { node in
                 self.recordKeyLoss(of: node.index, isSeen: false)
                 node.deleteKey(of: Int(fault.amount) % self.options.resources)
+                // A late deletion would hit the key of the next holder.
+                self.recordLateness(fault.at)
             }
         case .persist:
             onNodes(of: fault) { node in

@@ -29,9 +29,12 @@ struct Evidence {
         var until = Int64.max
     }
 
+    static let overlongExpiry = "a key's expiry was more than twice the requested TTL"
+
     private(set) var requests: [Request] = []
     private var keys: [Key] = []
     private(set) var hasKeyWithoutExpiry = false
+    private(set) var hasOverlongExpiry = false
     let options: SimulationOptions
     let measurements: Measurements
     let end: Int64
@@ -53,6 +56,8 @@ struct Evidence {
                 }
                 if !ownerID.isEmpty { keys.append(Key(node: node, lock: resource + 1, from: time)) }
             case .strangeExpiry(_, _, let milliseconds) where milliseconds < 0: hasKeyWithoutExpiry = true
+            case .strangeExpiry(_, _, let milliseconds) where milliseconds > 2 * options.ttl / Format.millisecond:
+                hasOverlongExpiry = true
             default: break
             }
         }
@@ -106,13 +111,17 @@ extension Evidence {
         guard request.wasBusy || request.grantedAt != nil else {
             throw Finding(.inconclusive, "the adapter of client \(client) answered neither `granted` nor `busy`")
         }
+        if request.wasBusy, hasOverlongExpiry { throw Finding(.inconclusive, Self.overlongExpiry) }
         return request.wasBusy
     }
 
     /// Call it only after a grant.
     func requireVisibleKeys() throws {
         guard !keys.isEmpty else {
-            throw Finding(.notApplicable, "the library stores no string under exactly the given `key`")
+            throw Finding(
+                .notApplicable,
+                "the library stores no string under exactly the given `key`; if it adds a prefix, let the adapter turn that off"
+            )
         }
     }
 

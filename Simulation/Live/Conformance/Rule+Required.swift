@@ -51,25 +51,46 @@ extension Rule {
         })
 
     private static let releaseOwner = Rule(
-        name: "release-owner", summary: "a release may delete only a key that has the client's own random value",
+        name: "release-owner", summary: "a release must check the key's random value and delete the key in one script",
         script: { nodes in
             """
             nodes \(nodes.count)
             renew off
-            duration 8s
+            locks 3
+            workers 3
+            duration 11s
+            # The lease has expired.
             at 0s client 1 acquires ttl 2s
             at 1s pause client 1 for 3.5s
             at 3.2s client 2 acquires wait 1s
             at 5s client 1 releases
             at 6s client 3 acquires
+            # The lease looks valid.
+            at 5.5s client 1 acquires lock 2 worker 2
+            at 6.5s delete node all lock 2
+            at 6.7s client 2 acquires lock 2 worker 2
+            at 7.3s client 1 releases worker 2
+            at 9s client 3 acquires lock 2 worker 2
+            # The lock changes hands between a GET and a DEL.
+            at 5.5s client 1 acquires lock 3 worker 3
+            at 7.8s partition client 1 direction to-client for 550ms
+            at 7.9s client 1 releases worker 3
+            at 7.95s delete node all lock 3
+            at 8.15s client 2 acquires lock 3 worker 3
+            at 9s client 3 acquires lock 3 worker 3
             """
         },
         judge: { run in
             try run.grant(to: 1, by: 0.9)
             try run.grant(to: 2, by: 4.5)
-            return try run.request(of: 3).grantedAt.map { _ in
-                "after client 1 had released its expired lease, client 3 got the lock that client 2 held"
+            let moments = [
+                "after its lease had expired", "while its lease looked valid", "while the lock changed hands",
+            ]
+            for (lock, moment) in zip(1..., moments) {
+                let successors = run.requests.filter { $0.lock == lock && $0.client > 1 && $0.grantedAt != nil }
+                if successors.count == 2 { return "client 1 released \(moment), and deleted the key of client 2" }
             }
+            return nil
         })
 
     /// The key is deleted, because many libraries do not renew a lease that has expired by their own clock. The key of client 2 is due to
@@ -81,6 +102,8 @@ extension Rule {
             nodes \(nodes.count)
             duration 13s
             at 0s client 1 acquires ttl 6s
+            # A renewal that finds no key at all would show nothing.
+            at 4.6s pause client 1 for 900ms
             at 4.7s delete node all
             at 4.9s client 2 acquires ttl 4s renew off
             at 5.7s kill client 2
@@ -91,7 +114,7 @@ extension Rule {
         judge: { run in
             let first = try run.grant(to: 1, by: 1)
             guard first.wasRenewed || !first.namesValidity else {
-                throw Finding(.notApplicable, "the library does not renew")
+                throw Finding(.notApplicable, "the library did not renew within three quarters of the TTL")
             }
             try run.requireVisibleKeys()
             try run.grant(to: 2, by: 5.5)
@@ -123,6 +146,7 @@ extension Rule {
             if run.hasKeyWithoutExpiry {
                 return "a node had the key without an expiry, so a crash would leave it for ever"
             }
+            if run.hasOverlongExpiry { return Evidence.overlongExpiry }
             try run.grant(to: 1, lock: 2, by: 0.9)
             return try run.isBusy(for: 2) ? "the key of a client that died while acquiring outlived its TTL" : nil
         })
@@ -145,7 +169,7 @@ extension Rule {
         judge: { run in
             try run.grant(to: 1, lock: 2, by: 0.9)
             return try run.request(of: 1).grantedAt.map { _ in
-                "the lock was granted with \(run.options.nodes / 2) of \(run.options.nodes) nodes"
+                "in a run with \(run.options.nodes) nodes, the lock was granted while half of them were down"
             }
         })
 
@@ -188,7 +212,7 @@ extension Rule {
 
     /// Two attempts get only a minority: the first because another client has the other nodes, and the second because those are down.
     private static let cleanup = Rule(
-        name: "cleanup", summary: "a failed attempt must release its keys on all nodes", fewestNodes: 3,
+        name: "cleanup", summary: "a failed attempt must release the keys that it has set", fewestNodes: 3,
         script: { nodes in
             """
             nodes \(nodes.count)
@@ -207,7 +231,11 @@ extension Rule {
             try run.grant(to: 1, by: 0.9)
             try run.requireVisibleKeys()
             let refused = run.requests.filter { $0.refusedAt ?? .max < run.end - 2 * Format.second }
-            guard !refused.isEmpty else { throw Finding(.inconclusive, "no attempt was refused in time") }
+            guard !refused.isEmpty else {
+                throw Finding(
+                    .inconclusive, "no attempt was refused within 5 s; let the adapter turn retries off if wait_ms is 0"
+                )
+            }
             for request in refused {
                 let left = run.keys(of: request).first {
                     $0.node < run.options.nodes - run.options.quorum && $0.until == .max
@@ -227,7 +255,8 @@ extension Rule {
             clients 2
             duration 8s
             at 0s client 1 acquires ttl 5s
-            at 1s delete node all
+            at 0.9s pause client 1 for 800ms
+            at 1s delete node \(nodes.majority)
             at 1.2s client 2 acquires
             """
         },
@@ -248,7 +277,7 @@ extension Rule {
             ttl 4s
             duration 9s
             at 0s client 1 acquires
-            at 2s partition client 1
+            at 2s partition client 1 from node \(nodes.majority)
             at 2s client 2 acquires wait 7s
             """
         },
@@ -257,7 +286,8 @@ extension Rule {
             try run.grant(to: 2, by: 8.5)
             let overlap = run.measurements.overlapTime
             return overlap > run.tolerance
-                ? "client 1 was cut off, and held the lock together with client 2 for \(Format.measured(overlap))" : nil
+                ? "client 1 was cut off from a majority, and held the lock together with client 2 for \(Format.measured(overlap))"
+                : nil
         })
 
     private static func minority(_ state: String, verb: String) -> Rule {
@@ -270,7 +300,8 @@ extension Rule {
                 clients 1
                 locks 2
                 renew off
-                duration 14s
+                # Enough for a library that asks one node after the other, with a timeout of 5 s.
+                duration \(9 + 5 * (nodes.count - nodes.quorum))s
                 at 0s client 1 acquires lock 2
                 at 1s client 1 releases
                 at 1.5s \(verb) node \(nodes.minority)
@@ -282,7 +313,8 @@ extension Rule {
                 let request = try run.request(of: 1)
                 guard request.grantedAt == nil else { return nil }
                 return request.refusedAt == nil
-                    ? "a request for a free lock got no answer in 12 s" : "a request for a free lock was refused"
+                    ? "a request for a free lock got no answer in \(Format.measured(run.end - request.askedAt))"
+                    : "a request for a free lock was answered with `\(request.wasBusy ? "busy" : "failed")`"
             })
     }
 }
