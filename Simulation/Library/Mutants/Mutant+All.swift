@@ -113,7 +113,7 @@ extension Mutant {
             patched(
                 "overdue-waiters-stay",
                 summary: "a queued request that times out during another request's attempt gets no answer",
-                killedBy: [.answers], workload: { $0.options.workersPerClient = 4 }),
+                killedBy: [.answers], workload: { $0.become(PackageResources.wait_ends_during_attempt_sim) }),
             patched(
                 "split-counts-as-held", summary: "split votes count as a holder", killedBy: [.winner],
                 workload: {

@@ -70,7 +70,7 @@ struct ConformanceTests {
 
     @Test(
         "A stall of the machine makes a failure inconclusive",
-        arguments: [(200, Finding.Result.failed), (201, .inconclusive)])
+        arguments: [(Int64(200), Finding.Result.failed), (201, .inconclusive)])
     func stall(milliseconds: Int64, result: Finding.Result) throws {
         let run = LiveResult(
             verdict: LiveVerdict(), schedule: FaultSchedule(seed: 1), notes: [], leaks: [],
