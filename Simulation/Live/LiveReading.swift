@@ -20,6 +20,7 @@ struct LiveReading {
     private var attemptNumbers: [String: Int32] = [:]
     private var latestAttempts: [Int: Int32] = [:]
     private var leases: [LeaseID: Lease] = [:]
+    private var firstLoss: TraceRecord?
     private var grantCount = 0
     private var lives: [Int]
     private var skews: [Int64]
@@ -73,6 +74,7 @@ struct LiveReading {
     private func verdict(of checker: inout Checker) -> LiveVerdict {
         var verdict = verdict
         verdict.outcome.take(checker.findings)
+        verdict.outcome.firstLoss = firstLoss
         verdict.outcome.attempts = attemptNumbers.count
         verdict.outcome.duration = finish - start
         verdict.trace = (trace + checker.takeTrace()).enumerated()
@@ -260,7 +262,11 @@ struct LiveReading {
         case .extended:
             verdict.outcome.extensions += 1
             verdict.outcome.marks.insert(.extended)
-        case .lost: verdict.outcome.losses += 1
+        case .lost:
+            verdict.outcome.losses += 1
+            if firstLoss == nil, report.at <= finish {
+                firstLoss = TraceRecord(.loss, at: moment(report.at), client: id.client, text: report.text)
+            }
         case .writeRefused: verdict.outcome.marks.insert(.writeRefusedByCheck)
         default: break
         }

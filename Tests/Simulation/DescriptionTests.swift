@@ -243,4 +243,16 @@ struct DescriptionTests {
         let outcome = try await Simulator()("experiment restart-without-persistence --seeds 1")
         #expect(outcome.lines.joined(separator: " ").contains("turned off this library's quarantine"))
     }
+
+    @Test(
+        "the times of a grant and of the first loss can be expected",
+        arguments: [
+            ("grant-at 1s..2s", true), ("grant-at 2s..9s", false), ("first-loss-at 27s..28s", true),
+            ("first-loss-at 1s..27s", false),
+        ])
+    func expectedTime(expectation: String, isMet: Bool) throws {
+        let text = "at 1s client 1 acquires\nat 2s partition client 1\nexpect \(expectation)"
+        let scenario = try Scenario("", description: RunDescription(text: text))
+        #expect(scenario.check(scenario.schedule.simulate()).isEmpty == isMet)
+    }
 }

@@ -10,6 +10,8 @@ package struct Expectation: Sendable {
         case broken(Assumption)
         case grants(Int)
         case losses(Int)
+        case grant(during: ClosedRange<Int64>)
+        case firstLoss(during: ClosedRange<Int64>)
         case failures(atMost: Int)
         case reaches(Mark)
     }
@@ -22,6 +24,7 @@ package struct Expectation: Sendable {
             --expect held                 no check fails; or outside-guarantee
             --expect overlap              this check fails; or stale-write
             --expect 'grants 2'           so many locks are granted; or `losses N`
+            --expect 'grant-at 30s..31s'  a lock is granted then; or `first-loss-at`
             --expect 'max-failures 0'     at most so many requests fail
         """
 
@@ -38,6 +41,8 @@ package struct Expectation: Sendable {
         case "broken": claim = .broken(try value.choice())
         case "grants": claim = .grants(try value.integer(in: 0...1_000_000))
         case "losses": claim = .losses(try value.integer(in: 0...1_000_000))
+        case "grant-at": claim = .grant(during: try value.timeRange())
+        case "first-loss-at": claim = .firstLoss(during: try value.timeRange())
         case "max-failures": claim = .failures(atMost: try value.integer(in: 0...1_000_000))
         case "reaches":
             guard let mark = Mark.allCases.first(where: { "\($0)" == value.text }) else {
@@ -60,7 +65,7 @@ package struct Expectation: Sendable {
     package var needsLibrary: Bool {
         switch claim {
         case .bug, .broken, .reaches: true
-        case .verdict, .failure, .grants, .losses, .failures: false
+        case .verdict, .failure, .grants, .losses, .grant, .firstLoss, .failures: false
         }
     }
 
@@ -72,6 +77,8 @@ package struct Expectation: Sendable {
         case .broken(let assumption): outcome.violations.contains { $0.excuse?.assumption == assumption }
         case .grants(let count): outcome.grants == count
         case .losses(let count): outcome.losses == count
+        case .grant(let span): outcome.measurements.leases.contains { span.contains($0.lowerBound) }
+        case .firstLoss(let span): outcome.firstLoss.map { span.contains($0.at) } ?? false
         case .failures(let limit): outcome.measurements.failedRequests <= limit
         case .reaches(let mark): outcome.marks.contains(mark)
         }
