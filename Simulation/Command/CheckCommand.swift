@@ -17,7 +17,7 @@ enum CheckCommand {
             It starts its own servers on this machine, so redis-server must be installed.
             The project's guide to adapters has the protocol of --client.
             exit: 0 no required rule failed, 1 one failed, 2 one was inconclusive,
-              64 wrong usage, or the adapter does not follow the protocol
+              64 wrong usage, or the adapter fails in the first rule
 
             Example:
                 redlock-sim check --client 'python3 adapter.py' --out results
@@ -36,7 +36,7 @@ enum CheckCommand {
             File.remove(in: folder, where: Rule.all.map(\.pageName).contains)
         }
         Interruption.watch()
-        Console.say(["Checking on real servers. Each rule takes 5 to 15 s.", ""])
+        Console.say(["Checking on real servers. Each rule takes about 10 s.", ""])
         let report = try check.run(rules, jobs: jobs) { Console.progress("\($0) of \(rules.count) rules") }
         Console.endProgress()
         Console.say(report.lines)

@@ -89,6 +89,11 @@ final class KeyWatch: Sendable {
             guard case .integer(let left) = client.command("PTTL", key),
                 case .string(value) = client.command("GET", key)
             else { continue }
+            if options.lock == .adapter {
+                history.add(
+                    LiveRecord(
+                        .expiry(node: node.index, resource: resource, milliseconds: left), at: MachineClock.now()))
+            }
             // A clock that is set back makes every key live longer.
             let isTooLong = left > LiveKeys.longestLife(of: value, options) / 1_000_000 && !node.clockWasSetBack
             if left == -1 || isTooLong {

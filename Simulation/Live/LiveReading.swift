@@ -154,6 +154,7 @@ struct LiveReading {
                 add(.counterLost(node: node, resource: resource, nil), at: record.at)
             }
         case .promoted(let node): add(.nodeIsReplica(node, false), at: record.at)
+        case .expiry: break
         case .strangeExpiry(let node, let resource, let left):
             let expiry = left < 0 ? "has no expiry" : "ends in \(left) ms, later than the library sets it"
             add(

@@ -15,7 +15,6 @@ struct LiveRecord: Sendable {
         case faultEnded(Int)
         /// Something happened to a node. For the trace only.
         case node(Int, String)
-        /// An assumption broke in a way that no other record shows.
         /// A node's wall clock was set by this amount, in nanoseconds.
         case clockSet(node: Int, by: Int64)
         /// A node's clock runs at this rate, in parts per billion off true time.
@@ -28,6 +27,8 @@ struct LiveRecord: Sendable {
         case countersLost(Int)
         /// A replica at the node's address is a primary now.
         case promoted(Int)
+        /// The time that a key of another library has left, as PTTL gives it.
+        case expiry(node: Int, resource: Int, milliseconds: Int64)
         /// A key does not expire, or expires too late.
         case strangeExpiry(node: Int, resource: Int, milliseconds: Int64)
         /// These resources were not granted often enough after the healing. `stall` is the longest stall of this machine

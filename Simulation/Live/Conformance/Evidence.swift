@@ -27,14 +27,13 @@ struct Evidence {
         let lock: Int
         let from: Int64
         var until = Int64.max
+        /// When it was due to expire before any renewal.
+        var firstExpiry: Int64?
     }
-
-    static let overlongExpiry = "a key's expiry was more than twice the requested TTL"
 
     private(set) var requests: [Request] = []
     private var keys: [Key] = []
     private(set) var hasKeyWithoutExpiry = false
-    private(set) var hasOverlongExpiry = false
     let options: SimulationOptions
     let measurements: Measurements
     let end: Int64
@@ -51,16 +50,22 @@ struct Evidence {
             case .report(let report): add(report, of: record.client + 1, start: result.start)
             case .key(let node, let resource, let ownerID):
                 let time = record.at - result.start
-                if let last = keys.lastIndex(where: { $0.node == node && $0.lock == resource + 1 }) {
+                if let last = lastKey(of: resource, on: node) {
                     keys[last].until = min(keys[last].until, time)
                 }
                 if !ownerID.isEmpty { keys.append(Key(node: node, lock: resource + 1, from: time)) }
             case .strangeExpiry(_, _, let milliseconds) where milliseconds < 0: hasKeyWithoutExpiry = true
-            case .strangeExpiry(_, _, let milliseconds) where milliseconds > 2 * options.ttl / Format.millisecond:
-                hasOverlongExpiry = true
+            case .expiry(let node, let resource, let milliseconds):
+                guard let last = lastKey(of: resource, on: node), keys[last].firstExpiry == nil else { continue }
+                keys[last].firstExpiry =
+                    record.at - result.start + min(milliseconds, Int64(Int32.max)) * Format.millisecond
             default: break
             }
         }
+    }
+
+    private func lastKey(of resource: Int, on node: Int) -> Int? {
+        keys.lastIndex { $0.node == node && $0.lock == resource + 1 }
     }
 
     private mutating func add(_ report: ClientReport, of client: Int, start: Int64) {
@@ -111,8 +116,18 @@ extension Evidence {
         guard request.wasBusy || request.grantedAt != nil else {
             throw Finding(.inconclusive, "the adapter of client \(client) answered neither `granted` nor `busy`")
         }
-        if request.wasBusy, hasOverlongExpiry { throw Finding(.inconclusive, Self.overlongExpiry) }
         return request.wasBusy
+    }
+
+    /// Whether this client's request has found the lock taken, by a key that should have expired.
+    func isBlockedByOldKey(_ client: Int) throws -> Bool {
+        guard try isBusy(for: client) else { return false }
+        let request = try request(of: client)
+        guard !keys(of: request).contains(where: { $0.from < request.askedAt && $0.firstExpiry ?? 0 > request.askedAt })
+        else {
+            throw Finding(.inconclusive, "the library sets a longer expiry than the requested TTL")
+        }
+        return true
     }
 
     /// Call it only after a grant.

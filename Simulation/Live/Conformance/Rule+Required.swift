@@ -118,7 +118,7 @@ extension Rule {
             }
             try run.requireVisibleKeys()
             try run.grant(to: 2, by: 5.5)
-            return try run.isBusy(for: 3)
+            return try run.isBlockedByOldKey(3)
                 ? "the key of client 2 outlived its TTL, after client 1 had renewed a lock that it had lost" : nil
         })
 
@@ -146,9 +146,8 @@ extension Rule {
             if run.hasKeyWithoutExpiry {
                 return "a node had the key without an expiry, so a crash would leave it for ever"
             }
-            if run.hasOverlongExpiry { return Evidence.overlongExpiry }
             try run.grant(to: 1, lock: 2, by: 0.9)
-            return try run.isBusy(for: 2) ? "the key of a client that died while acquiring outlived its TTL" : nil
+            return try run.isBlockedByOldKey(2) ? "the key of a client that died while acquiring outlived its TTL" : nil
         })
 
     /// It rounds the number of nodes up to an even one, on which half differs from a majority.
