@@ -103,7 +103,7 @@ struct AccessTests {
     @Test(
         "Locking fails if any required ACL permission is removed",
         arguments: permissions.filter {
-            !["+ping", "+client|setname", "+config|get", "+scan", "+mget", "+exists"].contains($0)
+            !["+ping", "+client|setname", "+config|get", "+scan", "+getrange", "+mget", "+exists"].contains($0)
                 && !$0.hasPrefix("+@")
                 && !notifications.contains($0)
         })

@@ -10,15 +10,18 @@ import Testing
 
 @Suite("Jobs are the same on every store", .timeLimit(.minutes(5)), .throttled(.servers))
 struct JobStoreTests {
-    @Test("The caller is told of a success that could not be stored")
+    @Test("A caller that is cancelled is told of a success that could not be stored")
     func successNotStored() async throws {
         let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.forTest(cluster.urls)
-        let error = await #expect(throws: RedlockError.self) {
+        let job = Task {
             try await redlock.once("job", run: ScheduledRun("1"), ttl: .seconds(5)) { _ in
                 cluster.onAll("CONFIG", "SET", "maxmemory", "1")
             }
         }
+        try await eventually("the write is refused") { cluster.nodes[0].text("INFO", "errorstats").contains("OOM") }
+        job.cancel()
+        let error = await #expect(throws: RedlockError.self) { try await job.value }
         #expect(error?.code == .notRemembered)
         await redlock.shutdown()
     }

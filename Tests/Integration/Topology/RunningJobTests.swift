@@ -103,6 +103,10 @@ struct RunningJobTests {
                     node.kill()
                     try await onOwnThread { try node.start() }
                 }
+                // An empty server looks new if a new process reaches it first.
+                try await eventually("an earlier client is back") {
+                    cluster.nodes.allSatisfy { $0.command("EXISTS", "redlock:node") == .integer(1) }
+                }
             }
             return (cluster.urls, happen)
         case .promotion, .latePromotion:
