@@ -32,7 +32,7 @@ export PREFIX DESTDIR
 export SWIFT_DETERMINISTIC_HASHING = 1
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help api bench budget build-trait-tests charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-sim sanitize sim lint macos model mutants uninstall
+.PHONY: help api bench budget build-trait-tests charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-command redlock-sim sanitize sim lint macos model mutants uninstall
 help:
 	@echo "make redlock   build the command and the simulator, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
 	@echo "make install   install both programs, with manual pages and completions, below PREFIX (/usr/local)"
@@ -116,8 +116,11 @@ redlock-sim:
 	swift build -c release --static-swift-stdlib --product redlock-sim $(trait_flags)
 	clang -O2 -shared -fPIC -Wl,-z,relro -ISimulation/ClockShim/include Simulation/ClockShim/*.c -o $(dir $(built))libredlock-clock.so
 
-redlock: redlock-sim
+redlock-command:
+	@$(needs)
 	swift build -c release --static-swift-stdlib --product redlock $(trait_flags)
+
+redlock: redlock-sim redlock-command
 	@echo "built: $(built) and $(built)-sim, with the traits: $(or $(traits),none)"
 	@echo "where it runs, it needs:" $$(readelf --dynamic $(built) | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p') \
 		$(if $(traits),"and the library of a trait when a URL needs it")

@@ -9,10 +9,11 @@ COPY . /redlock
 WORKDIR /redlock/docs/examples/service
 RUN swift build -c release --static-swift-stdlib --product Reporter && install --strip .build/release/Reporter /usr/local/bin/
 
-# The same release of Debian, because the service needs the libhiredis that it was linked with. Schedules with a time zone need tzdata.
+# The same release of Debian, because the service needs the libhiredis that it was linked with. Schedules with a time zone need tzdata,
+# and TLS needs ca-certificates.
 FROM debian:bookworm-slim
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends libhiredis0.14 tzdata \
+    && apt-get install --yes --no-install-recommends ca-certificates libhiredis0.14 tzdata \
     && rm -rf /var/lib/apt/lists/*
 COPY --from=build /usr/local/bin/Reporter /usr/local/bin/
 USER 10001:10001
