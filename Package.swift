@@ -87,7 +87,8 @@ let embeddedScenarios = [
     "well-known/failover", "well-known/kleppmann-clock-jump", "well-known/kleppmann-pause",
     "well-known/restart-without-persistence",
     "load/acquires-beside-leases", "load/burst", "load/extension-in-burst", "load/many-leases", "load/slow-turns",
-    "load/urgent-extensions", "load/wait-ends-during-attempt", "slow/late-grant-of-old-primary", "slow/refused-release",
+    "fencing/raise-after-expiry", "load/urgent-extensions", "load/wait-ends-during-attempt",
+    "slow/late-grant-of-old-primary", "slow/refused-release",
 ]
 
 let simulation: [Target] = [

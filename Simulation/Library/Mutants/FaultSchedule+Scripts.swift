@@ -239,4 +239,21 @@ extension FaultSchedule {
             at 2s break client 2
             """)
     }
+
+    /// Short jobs are often paused beyond their leases, so their records arrive late.
+    mutating func pauseJobs() {
+        become(
+            """
+            seed \(seed)
+            nodes 1
+            clients 4
+            workload random
+            uses kept
+            ttl 1s
+            longest-hold 200ms
+            longest-think 20ms
+            duration 60s
+            every 2s pause client each for 1.8s
+            """)
+    }
 }

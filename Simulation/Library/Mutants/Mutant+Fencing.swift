@@ -30,7 +30,7 @@ extension Mutant {
             patched(
                 "raise-not-checked-against-token", summary: "a number is raised even if another client has the lock",
                 killedBy: [.ownership],
-                workload: { $0.fence(losingConnections: true) }),
+                workload: { $0.become(PackageResources.raise_after_expiry_sim) }),
             patched(
                 "any-number-is-believed", summary: "any reported number is adopted",
                 killedBy: [.fencingRange, .liveness], workload: { $0.plantBadCounters() }),

@@ -27,10 +27,7 @@ extension Mutant {
             patched(
                 "late-write-replaces", summary: "a node takes the record of a holder that was paused beyond its lease",
                 killedBy: [.once],
-                workload: {
-                    $0.use(as: .kept)
-                    $0.pauseHolders()
-                }),
+                workload: { $0.pauseJobs() }),
             patched(
                 "queued-task-has-no-order",
                 summary: "a task that waits in the holder's process is ordered behind all other waiters",
