@@ -135,6 +135,8 @@ struct DescendantTests {
         #expect(hasEnded(first))
         service.process.signal(SIGTERM)
         kill(second, SIGKILL)
+        // Closing its input first would end the command before the signal does.
+        try await eventually("it ends") { hasEnded(service.process.id) }
         await service.expect(exit: 128 + SIGTERM)
     }
 
