@@ -356,7 +356,9 @@ struct SQLNodeTests {
         let error = await #expect(throws: RedlockError.self) { try await redlock.release(ticket) }
         #expect(error?.code == .unavailable)
         try server.administrate("COMMIT PREPARED 'slow'")
-        #expect(try await redlock.release(ticket))
+        // The client repeats the failed release by itself, so this call may find the key gone.
+        try await redlock.release(ticket)
+        #expect(server.value(of: "resource") == nil)
         await redlock.shutdown()
     }
 
