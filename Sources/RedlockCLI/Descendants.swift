@@ -86,11 +86,11 @@ struct Descendants {
 
     /// Sends SIGTERM to each orphan that has had none. An orphan stops its own children, or leaves them as orphans for the next call.
     ///
-    /// - Returns: Whether there was such an orphan.
+    /// - Returns: Whether any orphan is still running.
     mutating func terminateOrphans(of command: ChildProcess) -> Bool {
-        let recipients = orphans(of: command).filter { !terminated.contains($0) }
-        for orphan in recipients { signal(SIGTERM, toOrphan: orphan) }
-        return !recipients.isEmpty
+        let running = orphans(of: command)
+        for orphan in running where !terminated.contains(orphan) { signal(SIGTERM, toOrphan: orphan) }
+        return !running.isEmpty
     }
 
     private mutating func signal(_ number: Int32, toOrphan orphan: pid_t) {

@@ -363,7 +363,7 @@ extension Job {
                 // The exit code 0 says nothing about their work.
                 interruptions[SIGTERM] = .now
                 log.warning(
-                    "the command has stopped; sending SIGTERM to the processes that it has left",
+                    "the command has stopped; the processes that it has left have been sent SIGTERM",
                     event: "orphansTerminated")
             }
             if let killTime, killTime <= .now {

@@ -319,4 +319,14 @@ struct OnceTests {
         let job = #"sh -c 'sleep 60 & trap "exit 0" TERM; kill $PPID; wait'"#
         try await cluster.expect("$RUN --once v1 --trust-exit-code r -- \(job)", exits: 143, saying: "is not done")
     }
+
+    @Test("With --signal-all, a run is not done either if a worker is still stopping after the command has exited")
+    func stoppingWorker() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let worker = #"(trap "" TERM; kill $PPID; read line) <&3"#
+        let script = #"sh -c 'trap "exit 0" TERM; exec 3<&0; \#(worker) & wait'"#
+        let job = try cluster.start("exec $RUN --once v1 --trust-exit-code --signal-all r -- \(script)")
+        await job.skip(to: "the command has stopped")
+        await job.expect(exit: 143)
+    }
 }
