@@ -294,8 +294,77 @@ struct ReclaimTests {
             }
         }
     }
+
+    @Test("A failed confirmation leaves the open connection alone")
+    func failedConfirmation() {
+        play { script, lock in
+            script.release(lock)
+            script.run(for: .seconds(6))
+            let connection = script.connection(0)
+            script.acquire()
+            script.serve(0)
+            script.refuseConfirmation(0)
+            #expect(script.connection(0) == connection)
+        }
+    }
+
+    // MARK: Slow nodes
+
+    @Test("A holder begins its reclaim at once, although the node is stalled")
+    func stalledNode() {
+        play(replicas: 0) { script, _ in
+            script.expireKeys(on: 0)
+            script[server: 0].record = nil
+            script.advance(by: .seconds(1))
+            script.stall(0)
+            let probe = script.unanswered(0)[0]
+            script.reply(0, script.execute(probe, on: 0))
+            script.advance(by: .milliseconds(1))
+            #expect(script.awaitsVote(of: 0))
+        }
+    }
+
+    @Test("After a late answer, the connected replicas still confirm the server")
+    func evidenceOutlastsTimeout() {
+        play(replicas: 1) { script, lock in
+            script.run(for: .seconds(3))
+            script.stall(0)
+            script.serve(0)
+            script.extend(lock)
+            #expect(script.awaitsVote(of: 0))
+        }
+    }
+
+    @Test("During a recovery, a node has its veto again once the acquire that waited behind its stall is sent")
+    func vetoAfterStall() {
+        play(nodes: 3) { script, lock in
+            script.release(lock)
+            for node in 0...1 { script.replace(node) }
+            script.run(for: .seconds(15))
+            let next = script.acquire()
+            // Node 2 is late with its probe, while the acquire waits for the confirmations.
+            for node in 0...1 { script.serve(node) }
+            script.advance(by: .milliseconds(150))
+            script.serve(2)
+            for node in 0...2 { script.answerConfirmation(node) }
+            for node in 0...1 { script.serve(node) }
+            #expect(!script.wasGranted(next))
+            script.serve(2)
+            #expect(script.wasGranted(next))
+        }
+    }
 }
 
 extension Script {
+    /// Leaves a write unanswered for longer than the node timeout.
+    fileprivate func stall(_ node: Int) {
+        var write = AdminRequest.trialWrite
+        write.nodes = NodeSet(node)
+        adminRequest(write)
+        advance(by: .milliseconds(150))
+    }
+
+    fileprivate func awaitsVote(of node: Int) -> Bool { unanswered(node).contains { $0.verb != nil } }
+
     fileprivate var hasLoss: Bool { told.contains { if case .lost = $0 { true } else { false } } }
 }

@@ -62,7 +62,12 @@ struct SeveralHostsTests {
         let silent = try await startCluster(nodes: 1)
         silent.nodes[0].pause()
         let url = standby.url.replacing("127.0.0.1", with: "127.0.0.1:\(silent.nodes[0].port),127.0.0.1")
+        let countLogins = "SELECT sessions FROM pg_stat_database WHERE datname = 'locks'"
+        let logins = try standby.administrate(countLogins, in: "postgres")
         let (redlock, events) = try Redlock.observed(Redlock.nodes(inList: url))
+        try await eventually("the standby was asked") {
+            (try? standby.administrate(countLogins, in: "postgres")) != logins
+        }
         try standby.promote()
         await events.wait(for: .nodeConnected)
         #expect(!events.events.contains { $0.kind == .nodeDisconnected })
