@@ -49,7 +49,7 @@ extension Redlock {
             public static let dropped = Kind(rawValue: "dropped")
             /// The lease was released.
             public static let released = Kind(rawValue: "released")
-            /// The lease has ended, but no quorum has confirmed its release. The client repeats the release while it runs. Until that succeeds
+            /// The lease has ended, but no quorum has confirmed its release. The client retries in the background. Until that succeeds
             /// or the TTL is over, other clients may find the lock held.
             public static let releaseFailed = Kind(rawValue: "releaseFailed")
             /// An attempt at ``Event/run`` began in this process.

@@ -132,7 +132,7 @@ extension Redlock.Lease {
         return isValid
     }
 
-    /// Waits for the renewal that checks the lease: at most for the node timeout.
+    /// Waits for the renewal that checks the lease.
     private func waitForCheck() async {
         guard state.withLock({ $0.needsCheck }) else { return }
         await Suspension.wait { if !state.awaitCheck($0) { $0.resumeHere() } }

@@ -7,7 +7,7 @@ extension Redlock {
     /// ```
     ///
     /// If the lock cannot be kept, `body` is cancelled before it expires, so `body` must respond to cancellation. A stall, a reconnect and a quarantine
-    /// do not count towards `wait`: by default, the answer comes at most 11 s after it. For fencing tokens, readers and semaphores, see
+    /// do not count towards `wait`: on Redis by default, the answer comes at most 11 s after it. For fencing tokens, readers and semaphores, see
     /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///
     /// - Parameters:

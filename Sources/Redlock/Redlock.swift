@@ -162,7 +162,7 @@ extension Redlock {
     /// If the lease cannot be kept, `body` is cancelled before the validity ends, ``Configuration/lossMargin`` ahead. So `body` must respond to
     /// cancellation. The function then throws `lost`, whatever `body` returned or threw. It does so too if the release finds the lock gone.
     ///
-    /// A stall, a reconnect and a quarantine do not count towards `wait`, and cancellation ends them. By default, the answer comes at most
+    /// A stall, a reconnect and a quarantine do not count towards `wait`, and cancellation ends them. On Redis by default, the answer comes at most
     /// 11 s after `wait`: 5 s for nodes that hang, the ``Configuration/quarantine``, and one last attempt of 3 s. Once the nodes have hung
     /// for 5 s, or have been away for the ``Configuration/connectTimeout``, calls fail at the end of `wait`.
     ///
@@ -342,7 +342,7 @@ extension Redlock {
     /// stopped, however long that takes. A lease from ``acquire(_:_:ttl:waitingUpTo:autoRenew:)`` is not renewed any more: release it,
     /// or the function waits until it expires.
     ///
-    /// The function returns when all leases have ended, and the nodes have confirmed the releases or the node timeout has passed. The
+    /// The function returns when all leases have ended, and the nodes have confirmed the releases or about 3 s have passed. The
     /// success of a run, or a minimum hold, that the nodes do not confirm can add one TTL, and a failover 3 s. Called by a body, it only begins the shutdown.
     ///
     /// If nobody calls it, the same happens in the background when the instance and its leases no longer exist.

@@ -31,7 +31,9 @@ struct OnceOptions: Sendable {
         .init("schedule", value: .text("CRON"), help: "once for the time that is due: '0 3 * * *'"),
         .init("time-zone", value: .text("ZONE"), help: "of --schedule: Europe/Berlin (CRON_TZ, or else TZ)"),
         .init("every", value: .text("PERIOD"), help: "once for each period, with an offset in UTC: 15m, 1d+3h"),
-        .init("once", value: .text("NAME"), help: "once for this name, such as a date or a version"),
+        .init(
+            "once", value: .text("NAME"),
+            help: "once for this name, such as a version; by default, waits while it runs elsewhere"),
         .init("once-for", value: .text("TIME"), help: "how long to remember older runs (with --once: for ever)"),
         .init("rerun", help: "run now, even if the run is done or has no attempt left"),
         .init("once-ok", help: "exit with 0 if this run is done or skipped; with a schedule, also if it is under way"),

@@ -34,10 +34,9 @@ struct RunOptions: Sendable {
         [
             Option("ttl", value: .text("TIME"), help: "how long a dead holder blocks (30s)").orVariable("REDLOCK_TTL"),
             Option(
-                "wait", short: "w", value: .text("TIME"),
-                help: "wait for a holder, or `forever` (ttl + 5s, min 35s; with --once, while that run is under way)"
-            ).also(
-                "timeout"),
+                "wait", short: "w", value: .text("TIME"), help: "wait for a holder, or `forever` (ttl + 5s, min 35s)"
+            )
+            .also("timeout"),
             Option("nonblock", short: "n", help: "do not wait for a holder, only for a quarantine or a retry").also(
                 "nb"),
             Option(

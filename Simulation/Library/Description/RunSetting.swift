@@ -113,7 +113,7 @@ extension RunSetting {
         RunSetting("drift-factor", for: \.driftPartsPerMillion, as: .driftFactor)
             .forUsers("N%", default: "1%", help: "allowed difference of clock rates"),
         RunSetting("node-timeout", for: \.nodeTimeout, as: timeout)
-            .forUsers("TIME", default: "500ms", help: "time for a node to answer"),
+            .forUsers("TIME", default: "500ms", help: "time until a node is late"),
         RunSetting("connect-timeout", for: \.connectTimeout, as: timeout)
             .forUsers("TIME", default: "2s", help: "time to connect to a node"),
     ]

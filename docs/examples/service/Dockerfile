@@ -10,7 +10,7 @@ WORKDIR /redlock/docs/examples/service
 RUN swift build -c release --static-swift-stdlib --product Reporter && install --strip .build/release/Reporter /usr/local/bin/
 
 # The same release of Debian, because the service needs the libhiredis that it was linked with. Schedules with a time zone need tzdata,
-# and TLS needs ca-certificates.
+# and the trait TLS, if you enable it, needs ca-certificates.
 FROM debian:bookworm-slim
 RUN apt-get update \
     && apt-get install --yes --no-install-recommends ca-certificates libhiredis0.14 tzdata \
