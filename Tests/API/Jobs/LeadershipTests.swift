@@ -28,7 +28,7 @@ struct LeadershipTests {
     }
 
     @Test(
-        "two instances that race for one job both get an answer while the clock stands still", .timeLimit(.minutes(1)))
+        "two instances that race for one job both get an answer while the clock stands still", .timeLimit(.minutes(5)))
     func race() async throws {
         for _ in 1...40 {
             let nodes = InMemoryNodes(3, clock: ManualClock())

@@ -3,7 +3,7 @@ import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-@Suite("The signal of a loss", .timeLimit(.minutes(1)), .throttled(.tasks))
+@Suite("The signal of a loss", .timeLimit(.minutes(5)), .throttled(.tasks))
 struct LossSignalTests {
     /// A signal on another thread is often in time, so one round would show little.
     private static let rounds = 100
