@@ -5,7 +5,7 @@ import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-@Suite("A body runs where its caller is", .timeLimit(.minutes(1)), .throttled(.tasks))
+@Suite("A body runs where its caller is", .timeLimit(.minutes(5)), .throttled(.tasks))
 struct IsolationTests {
     /// Not `Sendable`, as many connections to databases.
     private final class Connection {

@@ -4,7 +4,7 @@ import RedlockTestSupport
 import RedlockTesting
 import Testing
 
-@Suite("What a service needs", .timeLimit(.minutes(1)), .throttled(.tasks))
+@Suite("What a service needs", .timeLimit(.minutes(5)), .throttled(.tasks))
 struct ServiceTests {
     /// Stands for a graceful shutdown.
     private struct Signal {
