@@ -149,10 +149,14 @@ test-compose:
 test-debian13:
 	@REDLOCK_TEST_SLOW=all SWIFT_FLAGS="$(only_io) $(SWIFT_FLAGS)" .ci/debian13 redis valkey
 
+# The API tests get a process of their own. The other tests start programs, and each fork of a sanitized process holds up all of its threads.
+sanitize: export ASAN_OPTIONS = detect_leaks=0
 sanitize:
 	@$(needs)
-	@.ci/test $(only_io) $(with_traits) --sanitize=thread --scratch-path .build/thread $(SWIFT_FLAGS)
-	@ASAN_OPTIONS=detect_leaks=0 .ci/test $(only_io) $(with_traits) --sanitize=address --scratch-path .build/address $(SWIFT_FLAGS)
+	@set -e; for sanitizer in thread address; do \
+		flags="$(with_traits) --sanitize=$$sanitizer --scratch-path .build/$$sanitizer $(SWIFT_FLAGS)"; \
+		.ci/test --filter RedlockAPITests $$flags; \
+		.ci/test $(only_io) --skip RedlockAPITests $$flags; done
 
 fuzz:
 	@.ci/needs
