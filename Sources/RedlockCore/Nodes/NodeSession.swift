@@ -157,7 +157,7 @@ extension NodeSession {
         inFlight.append(
             PendingCommand(
                 command, purpose: pending.purpose, broadcast: pending.broadcast, for: pending.content.workload,
-                at: context))
+                retries: pending.content.retries, at: context))
         return command
     }
 

@@ -36,7 +36,8 @@ struct ReleaseRetries: Sendable {
         var command = release.command
         // By then, the request may have another place in the wait queue, or none.
         command.entry = nil
-        command.scriptMode = .source
+        // Thousands may be due at once, and the source of the script has kilobytes.
+        command.scriptMode = .digest
         queues[release.retries].append((command, now + Limits.releaseRetryDelays[release.retries]))
         count += 1
     }

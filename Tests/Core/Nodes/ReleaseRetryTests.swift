@@ -24,6 +24,22 @@ struct ReleaseRetryTests {
         }
     }
 
+    @Test("A repeat carries its script's source only if the node asks for it, which does not add repeats")
+    func unknownScript() {
+        play(nodes: 1) { script in
+            script.release(script.hold())
+            script.reply(0, error)
+            for delay in Limits.releaseRetryDelays {
+                script.advance(by: delay)
+                #expect(script.unanswered(0).map(\.scriptMode) == [.digest])
+                script.reply(0, .failed(.unknownScript, "NOSCRIPT"))
+                #expect(script.unanswered(0).map(\.scriptMode) == [.source])
+                script.reply(0, error)
+            }
+            #expect(script.nextDeadline == .distantFuture)
+        }
+    }
+
     @Test("A key is released although an old connection sets it after the first release")
     func lateSet() throws {
         try play(nodes: 1) { script in
