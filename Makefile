@@ -98,16 +98,15 @@ build-trait-tests:
 
 # The builds without any package trait and with all of them.
 slow = $(REDLOCK_TEST_SLOW)
-selection = $(only_io)
 test-traits:
 	@.ci/step plain .ci/plain $(SWIFT_FLAGS)
 	@NEEDS=traits .ci/needs
-	@REDLOCK_TEST_SLOW=$(slow) .ci/step stores .ci/test $(selection) $(TESTED) $(SWIFT_FLAGS)
+	@REDLOCK_TEST_SLOW=$(slow) .ci/step stores .ci/test $(only_io) $(TESTED) $(SWIFT_FLAGS)
 
-# What `make test-all` adds to `make test`.
+# What `make test-all` adds to `make test`. The tests that compute run apart, because with all seeds they would starve the servers.
 test-rest: slow = all
-test-rest: selection =
 test-rest: test-traits
+	@REDLOCK_TEST_SLOW=all .ci/step seeds .ci/test $(subst --skip,--filter,$(only_io)) $(SWIFT_FLAGS)
 	@SWIFT_FLAGS="$(only_io) $(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
 	@SWIFT_FLAGS="--filter RedlockStoreTests --filter RedlockIntegrationTests $(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
 
