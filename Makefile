@@ -92,7 +92,7 @@ test-portable:
 	@.ci/needs
 	@.ci/test $(only_io) -Xswiftc -DPORTABLE -Xcc -DPORTABLE --scratch-path .build-portable $(SWIFT_FLAGS)
 
-# Only builds what `make test-traits` runs, so that CI can compile while other tests wait for their servers.
+# Only builds what `make test-traits` runs, so that CI can compile it beside the optimised build.
 build-trait-tests:
 	@swift build --build-tests --quiet $(TESTED) $(SWIFT_FLAGS)
 
