@@ -156,8 +156,6 @@ private final class EventReporter: @unchecked Sendable {
             report.other = Int64(node)
             report.text = event.reason
             output.write(report)
-        case .atRisk: output.write(ClientReport(.atRisk, at: MachineClock.now()))
-        case .recovered: output.write(ClientReport(.recovered, at: MachineClock.now()))
         case .noProgress:
             var report = ClientReport(.noProgress, at: MachineClock.now())
             report.text = event.reason

@@ -22,9 +22,7 @@ struct ClientReport: Hashable, Sendable {
         case writeRefused = "write-refused"
         /// A node answered a command with an error.
         case errorReply = "error-reply"
-        /// A lease of the process is at risk, is no longer at risk, or was repaired: its key was set again on a node.
-        case atRisk = "at-risk"
-        case recovered
+        /// A lease of the process was repaired: its key was set again on a node.
         case repaired
         /// The library reports that its engine makes no progress; `text` is the reason.
         case noProgress = "no-progress"

@@ -216,8 +216,6 @@ struct LiveReading {
         case .notExtended:
             verdict.outcome.marks.insert(.extensionFailed)
             add(.notExtended(caller: caller, isByNodes: false), at: report.at)
-        case .atRisk: verdict.outcome.marks.insert(.atRisk)
-        case .recovered: verdict.outcome.marks.insert(.recovered)
         case .repaired: verdict.outcome.marks.insert(.repaired)
         case .noProgress: add(.failure(.progress, "\(client: client): \(report.text)"), at: report.at)
         case .released: add(.released(caller: caller), at: report.at)

@@ -19,7 +19,7 @@ extension RunDescription {
     private static let visible: Set<Mark> = [
         .cancelled, .extended, .extensionFailed, .lossTold, .lossByExpiry, .unavailable, .errorReply,
         .expiredWhileAcquiring, .clientCrashedHolding, .writeRefusedByCheck, .keyOutlivedByLease, .setOnOldConnection,
-        .writeFenced, .atRisk, .recovered, .repaired,
+        .writeFenced, .repaired,
     ]
 
     /// The settings that an adapter cannot pass on to its library.

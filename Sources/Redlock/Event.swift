@@ -34,15 +34,11 @@ extension Redlock {
             public static let refused = Kind(rawValue: "refused")
             /// The lease was renewed, automatically or by `extend`. It is valid for ``Event/remaining``.
             public static let renewed = Kind(rawValue: "renewed")
-            /// A renewal failed. The lease is still valid for ``Event/remaining``.
+            /// A renewal failed. The lease is still valid for ``Event/remaining``. A renewal that waits for slow nodes has not failed;
+            /// ``nodeStalled`` reports those nodes.
             public static let renewalFailed = Kind(rawValue: "renewalFailed")
             /// A node that did not have the lease's key has it now. ``Event/node`` is its endpoint.
             public static let repaired = Kind(rawValue: "repaired")
-            /// A loss has become likely. The lease is still valid for ``Event/remaining``. Reported once for each of
-            /// the reasons that ``Lease/isAtRisk`` lists.
-            public static let atRisk = Kind(rawValue: "atRisk")
-            /// The lease is no longer at risk: renewals succeed, and more than a quorum of nodes, or all, have its key.
-            public static let recovered = Kind(rawValue: "recovered")
             /// The lease is lost, and its holder knows it. Its validity ends in ``Event/remaining``. A shutdown or a hand-over is no loss.
             public static let lost = Kind(rawValue: "lost")
             /// The last reference to a lease went away before its release. It is not renewed any more, and its lock expires.

@@ -90,21 +90,6 @@ extension Redlock.Lease {
         return state.withLock { now < $0.validUntil && $0.loss == nil && !$0.releaseBegun && !$0.needsCheck }
     }
 
-    /// Whether the lease is valid, but its loss has become likely. It is at risk in four cases:
-    ///
-    /// - This machine's wall clock has gained on its boot clock; see ``isValid``.
-    /// - A renewal failed.
-    /// - Half of the TTL has passed without the renewal that was due.
-    /// - No spare node is left: exactly a quorum of nodes has the key, and repair has not changed that in a fifth of
-    ///   the TTL or in 3 s, whichever is less. A long node timeout can double that time.
-    ///
-    /// This is a good moment to save work. The risk ends when the lease was extended and more nodes have the key; the
-    /// library works on both. The value is false after the lease is lost or released. ``Redlock/Event/Kind/atRisk``
-    /// reports the reason.
-    public var isAtRisk: Bool {
-        state.withLock { $0.isAtRisk && $0.loss == nil && !$0.releaseBegun }
-    }
-
     /// Why the holder must stop: an error with the code `lost`, `shutDown` or `timeLimitExceeded`; nil if it may go on.
     public var loss: RedlockError? {
         state.withLock { $0.loss }

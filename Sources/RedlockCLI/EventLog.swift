@@ -27,6 +27,7 @@ struct EventLog: Sendable {
     private let wait: Locked<Wait>
     /// Whether the last lock was lost. That its release has failed too is then no news.
     private let isLost = Locked(false)
+    private let renewals = Locked(RenewalNotice())
 
     /// - Parameter isEndless: Whether the program waits for the lock without a limit.
     init(format: Format, isEndless: Bool = false) {
@@ -81,15 +82,12 @@ struct EventLog: Sendable {
 
     /// Prints events that may end the command early.
     private func logWarning(_ event: Redlock.Event) {
+        if let line = renewals.withLock({ $0.line(after: event, at: .now) }) { Console.complain("redlock: \(line)") }
         switch event.kind {
-        case .atRisk:
-            Console.complain(
-                "redlock: lock '\(event.resource ?? "")' is at risk: \(event.reason)\(event.votes.failuresText)")
         case .acquired, .lost: isLost.withLock { $0 = event.kind == .lost }
         case .releaseFailed where !isLost.withLock({ $0 }):
             Console.complain(
                 "redlock: lock '\(event.resource ?? "")' may stay held until its TTL ends: \(event.reason)")
-        case .recovered: Console.complain("redlock: lock '\(event.resource ?? "")' is no longer at risk")
         case .sameServer, .nodeEvicts, .nodeUnverified:
             // The set-up has a mistake, and is less safe than it seems.
             if let node = event.node { Console.complain("redlock: \(node): \(Self.withOptionNames(event.reason))") }
@@ -170,6 +168,20 @@ extension EventLog {
 
     private func waiting(for resource: Resource, reason: String) {
         warning("waiting for '\(resource)': \(Self.withOptionNames(reason))", event: "waiting")
+    }
+
+    /// Warns of overdue renewals, until the task is cancelled. The other formats print `nodeStalled` instead.
+    @MainThread
+    func watchRenewals(ttl: Duration, maximumHold: Duration?) async {
+        let start = ContinuousClock.now
+        while format == .quiet, !Task.isCancelled {
+            // No renewal is due in the last TTL of the maximum hold time.
+            if let maximumHold, .now - start >= maximumHold - ttl { return }
+            if let line = renewals.withLock({ $0.lineIfOverdue(ttl: ttl, at: .now) }) {
+                Console.complain("redlock: \(line)")
+            }
+            await MainThread.sleep(until: .now + min(ttl / 10, .seconds(1)))
+        }
     }
 
     /// Prints a wait for processes, with their names.

@@ -111,7 +111,7 @@ final class Job {
     private static let terminationSignals = [SIGHUP, SIGINT, SIGQUIT, SIGTERM]
 
     private let settings: Settings
-    private let log: EventLog
+    let log: EventLog
     private let terminal: ControllingTerminal
     private var descendants = Descendants()
     private var state = State.waiting

@@ -114,7 +114,10 @@ enum RunCommand {
             if let loss = await lease.waitForLoss() { job.endBecauseLost(EventLog.withOptionNames(loss.description)) }
         }
         let handOver = MainThread.start { for await _ in lease.requestsToStepDown() { job.stepDown() } }
-        defer { for task in [watch, handOver] { task.cancel() } }
+        let renewals = MainThread.start {
+            await job.log.watchRenewals(ttl: options.ttl, maximumHold: options.configuration.maximumHold)
+        }
+        defer { for task in [watch, handOver, renewals] { task.cancel() } }
         var variables = variables
         if let permit = lease.permit { variables.append("\(permitVariable)=\(permit)") }
         if let token = lease.fencingTokenIfAny { variables.append("\(Job.fencingVariable)=\(token)") }

@@ -80,9 +80,6 @@ package enum CallerAnswer: Sendable {
     /// The lease is extended. There are no callers if it was renewed.
     case extended(LockID, validUntil: Instant, callers: [ExtensionID])
     case notExtended(LockID, ExtensionRefusal, callers: [ExtensionID])
-    /// The lease is valid, but its loss has become likely. Sent once until the lease recovers.
-    case atRisk(LockID, RiskReport)
-    case recovered(LockID, validUntil: Instant)
     /// The client's wall clock gained on its boot clock, so the lease is checked again. Until it is extended or lost,
     /// it is valid only until this instant, which may have come.
     case validityReduced(LockID, validUntil: Instant)
@@ -115,8 +112,6 @@ package enum Report: Sendable {
     case extended(LockID, validUntil: Instant, votes: [Vote])
     case notExtended(LockID, ExtensionRefusal)
     case repaired(LockID, node: Int)
-    case atRisk(LockID, RiskReport)
-    case recovered(LockID, validUntil: Instant)
     /// `held`: the time since the grant.
     case lost(LockID, Loss, held: Nanoseconds)
     case released(LockID, held: Nanoseconds)

@@ -206,31 +206,6 @@ package struct Loss: Hashable, Sendable {
     package var clockGain: Nanoseconds?
 }
 
-/// What endangers a lease that is still valid. A greater risk is nearer to the loss.
-package enum Risk: Int, Hashable, Comparable, Sendable {
-    /// Exactly a quorum of nodes has the key, though there are more nodes. If one of them fails, the lease cannot be
-    /// extended. The time for repairs is over: ``Rules/repairTime(ttl:nodeTimeout:)``.
-    case noSpareNode
-    /// A renewal failed, or half of the TTL has passed without one.
-    case notExtended
-    /// The client's wall clock gained on its boot clock. The lease may be over, until a quorum has confirmed it.
-    case clockGained
-
-    package static func < (left: Risk, right: Risk) -> Bool { left.rawValue < right.rawValue }
-}
-
-/// What the holder learns about a risk.
-package struct RiskReport: Hashable, Sendable {
-    package var risk: Risk
-    package var validUntil: Instant
-    /// The votes of the round that showed the risk. After a pause, as in a ``Loss``.
-    package var votes: [Vote]
-    /// The shortest time for which this process did not run since a quorum last granted; nil if that did not matter.
-    package var pause: Nanoseconds?
-    /// The gain of the client's wall clock on its boot clock, if the lease is being checked because of it.
-    package var clockGain: Nanoseconds?
-}
-
 extension Loss {
     package init(_ reason: Reason, validUntil: Instant) { self.init(reason: reason, validUntil: validUntil, votes: []) }
 }

@@ -9,20 +9,44 @@ import Testing
 
 @Suite("redlock run after the loss of its lock", .throttled(.servers))
 struct LostLockTests {
-    @Test("Standard error reports that a lock is at risk, and that the risk has ended")
-    func atRisk() async throws {
-        let cluster = try await startCluster(nodes: 3, persistence: .everyWrite)
-        cluster.nodes[2].kill()
-        let nodes = cluster.urls.flatMap { ["--node", $0] }
-        let program = try Conversation(
-            CLI.words(["run", "--node-timeout", "2s", "--ttl", "10s"]) + nodes + ["r", "--", "cat"])
-        let risk = await program.readLine()
-        #expect(risk?.contains("no spare node") == true, "\(risk ?? "nothing")")
-        #expect(risk?.contains("127.0.0.1:\(cluster.nodes[2].port)") == true)
-        try await onOwnThread { Result { try cluster.nodes[2].start() } }.get()
-        #expect(await program.readLine()?.contains("no longer") == true)
+    @Test("Standard error reports once that renewals fail, and once that they work again")
+    func failingRenewals() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let node = cluster.nodes[0]
+        let program = try await holder(on: cluster.urls)
+        node.command("CONFIG", "SET", "min-replicas-to-write", "1")
+        let warning = try #require(await program.readLine())
+        #expect(warning.hasPrefix("redlock: could not renew lock 'r'; retrying (127.0.0.1:\(node.port): "))
+        node.command("CONFIG", "RESETSTAT")
+        try await eventually("another renewal has failed") {
+            guard case .string(let errors) = node.command("INFO", "errorstats") else { return false }
+            return errors.contains("NOREPLICAS")
+        }
+        node.command("CONFIG", "SET", "min-replicas-to-write", "0")
+        #expect(await program.readLine() == "redlock: renewals of lock 'r' work again")
+        let outcome = await program.finish()
+        #expect(outcome.status == .exited(0))
+        #expect(outcome.lines == [])
+    }
+
+    @Test("If the server hangs, a warning comes while the lock can still be renewed")
+    func overdueRenewal() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try await holder(on: cluster.urls)
+        cluster.nodes[0].pause()
+        let warning = await program.readLine()
+        cluster.nodes[0].resume()
+        #expect(warning == "redlock: the renewal of lock 'r' is overdue; waiting for the nodes to answer")
+        #expect(await program.readLine() == "redlock: renewals of lock 'r' work again")
         #expect(await program.finish().status == .exited(0))
-        #expect(!cluster.hasKey("r"))
+    }
+
+    /// Starts a command that holds the lock until its input ends.
+    private func holder(on urls: [String]) async throws -> Conversation {
+        let program = try Conversation(
+            CLI.words(["run", "--ttl", "15s", "r", "--", "sh", "-c", "echo ready; cat"], on: urls))
+        await program.expect("ready")
+        return program
     }
 
     @Test("The grace period covers the whole group, also when the command itself ends at once")

@@ -24,7 +24,7 @@ struct DirectiveTests {
                 script.extend(lock)
                 script.reply(0, answer)
             }
-            let expected = "attempt vote raised vote granted vote extended vote notExtended atRisk"
+            let expected = "attempt vote raised vote granted vote extended vote notExtended"
             #expect(reports(script).joined(separator: " ") == expected)
         }
         play(nodes: 1) { script in
@@ -54,42 +54,10 @@ struct DirectiveTests {
         }
     }
 
-    // MARK: Risks and pauses
+    // MARK: Pauses
 
-    @Test("A missing spare node is not reported while an extension may still find one")
-    func spareWhileExtending() {
-        play { script in
-            script.disconnect(2)
-            let lock = script.acquire()
-            script.reply(0..<2, .granted)
-            script.advance(by: .milliseconds(1_950))
-            script.extend(lock)
-            script.advance(by: .milliseconds(60))
-            script.reply(0, .granted)
-            #expect(script.risks == [])
-        }
-    }
-
-    @Test("A lease that is valid until its maximum hold is not at risk for lack of an extension")
-    func maximumHold() {
-        play { script in
-            _ = script.hold(autoRenew: true, maximumHold: .seconds(9))
-            script.advance(by: .seconds(7))
-            #expect(script.risks == [])
-        }
-    }
-
-    @Test("A process pause is not blamed for a missing spare node, nor a short pause for an outage")
+    @Test("A short process pause is not blamed for an outage")
     func unexplained() {
-        play { script in
-            script.acquire()
-            for answer in [Answer.granted, .granted, .refused()].enumerated() {
-                script.reply(answer.offset, answer.element)
-            }
-            script.pause(for: .milliseconds(3_500))
-            script.timer()
-            #expect(script.risks.map { if case .atRisk(let risk) = $0 { risk.pause == nil } else { false } } == [true])
-        }
         play(nodes: 1) { script in
             let lock = script.acquire()
             script.pause(for: .milliseconds(170))

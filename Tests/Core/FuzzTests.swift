@@ -38,14 +38,13 @@ struct FuzzTests {
         #expect(!reporting.script.reports.isEmpty)
         #expect(silent.script.reports.isEmpty)
         #expect(reporting.script.told == silent.script.told)
-        #expect(reporting.script.risks == silent.script.risks)
     }
 
     private static let outcomes = [
-        "at risk noSpareNode", "at risk notExtended", "closed", "extended", "granted", "lost expired",
+        "closed", "extended", "granted", "lost expired",
         "lost maximumHold", "lost notExtended",
         "lost shutDown", "lost taken", "not extended expired", "not extended lost",
-        "not extended notExtended", "not extended released", "recovered", "refused cancelled",
+        "not extended notExtended", "not extended released", "refused cancelled",
         "refused expired", "refused heldByAnother", "refused shutDown", "refused unavailable", "released",
         "repaired",
     ]
@@ -65,12 +64,6 @@ struct FuzzTests {
                 case .lost(_, let loss): outcomes.insert("lost \(loss.reason)")
                 case .released: outcomes.insert("released")
                 case .closed: outcomes.insert("closed")
-                }
-            }
-            for news in fuzzer.script.risks {
-                switch news {
-                case .atRisk(let report): outcomes.insert("at risk \(report.risk)")
-                case .recovered: outcomes.insert("recovered")
                 }
             }
             for case .repaired in fuzzer.script.reports { outcomes.insert("repaired") }

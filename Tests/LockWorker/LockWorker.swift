@@ -11,9 +11,7 @@ import Synchronization
 ///     LockWorker hold NODES RESOURCE TTL_MS          takes a lease and answers questions about it
 ///     LockWorker body NODES RESOURCE TTL_MS          runs a body under the lock until a line comes
 ///     LockWorker stop NODES RESOURCE TTL_MS WAIT_MS  the same, stopped when it hears that the lock was granted
-///     LockWorker watch NODES RESOURCES TTL_MS TIMES WORK_MS
-///                                                    takes each of several locks some times, and reports every risk
-///                                                    and loss
+///     LockWorker watch NODES RESOURCE TTL_MS         holds a lock until it is lost, and reports the loss
 ///     LockWorker load NODES RESOURCE TASKS           takes locks and releases them without end, and reports on itself
 ///     LockWorker once NODES RESOURCE NODE_TIMEOUT_MS tries once when a line comes
 ///     LockWorker contend NODES RESOURCE TASKS MS WORK_US
@@ -47,7 +45,7 @@ struct LockWorker {
         }
         if arguments[0] == "watch" {
             configuration.observe { event in
-                guard [.atRisk, .lost].contains(event.kind) else { return }
+                guard event.kind == .lost else { return }
                 answer("\(event)")
                 if let pause = event.pause { answer("pause of \(pause / .milliseconds(1)) ms") }
             }
@@ -68,10 +66,7 @@ struct LockWorker {
         case "stop":
             await body(
                 redlock, resource, ttl: .milliseconds(Int(arguments[3])!), wait: .milliseconds(Int(arguments[4])!))
-        case "watch":
-            try await watch(
-                redlock, resources: Int(arguments[2])!, ttl: .milliseconds(Int(arguments[3])!),
-                times: Int(arguments[4])!, work: .milliseconds(Int(arguments[5])!))
+        case "watch": try await watch(redlock, resource, ttl: .milliseconds(Int(arguments[3])!))
         case "once": try await once(redlock, resource)
         case "contend":
             try await contend(
@@ -139,32 +134,19 @@ struct LockWorker {
         }
     }
 
-    /// Prints `connected`, waits for a line, and takes all locks at the same time. Prints `held` for each lock, and how
-    /// it ended. The line may be an instant of the machine's monotonic clock, in nanoseconds, so that several processes
-    /// start together.
-    private static func watch(
-        _ redlock: Redlock, resources: Int, ttl: Duration, times: Int, work: Duration
-    ) async throws {
+    /// Prints `connected`, waits for a line, and takes the lock. Prints `held`, and how the lock ended.
+    private static func watch(_ redlock: Redlock, _ resource: Resource, ttl: Duration) async throws {
         await (try redlock.acquire("first:\(getpid())", ttl: .seconds(60), waitingUpTo: patience, autoRenew: false))
             .release()
         answer("connected")
-        let start = readLine().flatMap { Int($0) } ?? 0
-        while SelfReport.monotonic() < start {}
-        await withTaskGroup { group in
-            for resource in 0..<resources {
-                group.addTask {
-                    for _ in 0..<times {
-                        do {
-                            try await redlock.withLock("watched:\(resource)", ttl: ttl, waitingUpTo: patience) { _ in
-                                answer("held")
-                                try await Task.sleep(for: work)
-                            }
-                        } catch {
-                            answer("error \(error)")
-                        }
-                    }
-                }
+        _ = readLine()
+        do {
+            try await redlock.withLock(resource, ttl: ttl, waitingUpTo: patience) { _ in
+                answer("held")
+                try await Task.sleep(for: .seconds(600))
             }
+        } catch {
+            answer("error \(error)")
         }
         answer("done")
     }

@@ -16,8 +16,6 @@ package enum Mark: Int, Hashable, Sendable, CaseIterable {
     case lossByExpiry
     case lossByTaken
     case repaired
-    case atRisk
-    case recovered
     case unknownScript
     case errorReply
     case connectionReset
@@ -59,8 +57,6 @@ package enum Mark: Int, Hashable, Sendable, CaseIterable {
         case .lossByExpiry: "a loss reported after the end of validity"
         case .lossByTaken: "a loss because a quorum had lost the key"
         case .repaired: "a node repaired"
-        case .atRisk: "a risk reported to a holder"
-        case .recovered: "the end of a risk reported to a holder"
         case .unknownScript: "a script unknown to a node"
         case .errorReply: "an error reply"
         case .connectionReset: "a connection reset"

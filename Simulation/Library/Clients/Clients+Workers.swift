@@ -251,22 +251,11 @@ extension Clients {
             recordPause(refusal.pause, client: client, timeline: &timeline)
             traceAnswer(
                 worker, "not renewed: \(refusal.reason.words)" + Format.pause(refusal.pause), timeline: &timeline)
-        case .atRisk(let lock, let risk):
-            timeline.mark(.atRisk)
-            recordPause(risk.pause, client: client, timeline: &timeline)
-            if let worker = worker(of: lock, client: client) {
-                traceAnswer(worker, "at risk: \(risk.risk.words)" + Format.pause(risk.pause), timeline: &timeline)
-            }
         case .validityReduced(let lock, let validUntil):
             guard let worker = worker(of: lock, client: client) else { return }
             reduceValidity(of: worker, to: validUntil, timeline: &timeline)
             let end = Format.seconds(time(of: validUntil, client: client))
             traceAnswer(worker, "validity shortened to \(end)", timeline: &timeline)
-        case .recovered(let lock, _):
-            timeline.mark(.recovered)
-            if let worker = worker(of: lock, client: client) {
-                traceAnswer(worker, "no longer at risk", timeline: &timeline)
-            }
         case .lost(let lock, let loss): handleLoss(lock, loss: loss, client: client, timeline: &timeline)
         case .released(let lock):
             guard let worker = worker(of: lock, client: client),

@@ -53,8 +53,6 @@ extension CallerAnswer {
         case .refused: "refused"
         case .extended: "extended"
         case .notExtended: "not extended"
-        case .atRisk: "at risk"
-        case .recovered: "recovered"
         case .validityReduced: "shortened"
         case .lost: "lost"
         case .foundGone: "found gone"

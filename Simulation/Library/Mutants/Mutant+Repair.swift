@@ -24,10 +24,6 @@ extension Mutant {
                 "repaired-not-released", summary: "nodes that got the key by a repair get no release",
                 killedBy: [.orphanKey]),
             patched(
-                "stale-deadline", summary: "the engine stays due for a risk that it has reported",
-                killedBy: [.progress],
-                workload: { $0.cutHoldersOff() }),
-            patched(
                 "retry-in-the-past", summary: "the next attempt is due before the failed one", killedBy: [.progress],
                 workload: { $0.restartAllDuringJobs() }),
             patched(

@@ -28,16 +28,6 @@ extension ExtensionRefusal.Reason {
     }
 }
 
-extension Risk {
-    var words: String {
-        switch self {
-        case .noSpareNode: "no spare node is left"
-        case .notExtended: "a renewal failed"
-        case .clockGained: "its wall clock jumped, and the lease is checked again"
-        }
-    }
-}
-
 extension Loss.Reason {
     var words: String {
         switch self {

@@ -83,13 +83,6 @@ extension Driver {
         case .repaired(let lock, let node):
             event = about(.repaired, lock)
             event?.node = nodes[node]
-        case .atRisk(let lock, let risk):
-            event = about(.atRisk, lock, risk.votes, after: risk.pause)
-            event?.remaining = until(risk.validUntil)
-            event?.reason = risk.message
-        case .recovered(let lock, let validUntil):
-            event = about(.recovered, lock)
-            event?.remaining = until(validUntil)
         case .lost(let lock, let loss, let held):
             event = about(.lost, lock, loss.votes, after: loss.pause)
             event?.held = Duration(held)

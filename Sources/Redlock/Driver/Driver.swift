@@ -404,10 +404,6 @@ extension Driver {
             }
         case .validityReduced(let lock, let validUntil):
             callers.lease(of: lock)?.recordClockGain(until: validUntil, at: clock.now())
-        case .atRisk(let lock, _):
-            callers.lease(of: lock)?.setAtRisk(true)
-        case .recovered(let lock, _):
-            callers.lease(of: lock)?.setAtRisk(false)
         case .lost(let lock, let loss), .foundGone(let lock, let loss):
             guard let recipient = callers[lock] else { return }
             recipient.lease?.withLock { $0.mayHaveLostKeys = !loss.reason.leavesKeysIntact }

@@ -13,7 +13,6 @@ struct LeaseState: Sendable {
         let lock: LockID
         let mode: Mode
         fileprivate let ownerID: OwnerID
-        var isAtRisk = false
         /// The lease may be over, and is being checked. It is not valid until it is extended.
         var needsCheck = false
         var isReleased = false
@@ -158,10 +157,6 @@ extension LeaseState {
         withLock { state in
             if validUntil <= now { state.needsCheck = true } else { state.validUntil = validUntil }
         }
-    }
-
-    func setAtRisk(_ isAtRisk: Bool) {
-        withLock { $0.isAtRisk = isAtRisk }
     }
 
     /// Passes on a request for a hand-over. Unless the holder listens for that, its body is cancelled as for a loss.

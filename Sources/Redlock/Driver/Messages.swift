@@ -1,6 +1,6 @@
 internal import RedlockCore
 
-// The texts of refusals, risks and losses. Tests/Command/messages.txt shows the common ones as users see them.
+// The texts of refusals and losses. Tests/Command/messages.txt shows the common ones as users see them.
 
 extension Refusal {
     /// For the error. Of several resources, it names the one that is held.
@@ -104,18 +104,6 @@ extension ExtensionRefusal.Reason {
         case .lost: "the lease is lost"
         case .released: "the lease was released"
         }
-    }
-}
-
-extension RiskReport {
-    var message: String {
-        let text =
-            switch risk {
-            case .noSpareNode: "no spare node is left; one more failure ends the lease"
-            case .notExtended: "could not renew it; retrying"
-            case .clockGained: "the lease may have expired; checking with the nodes"
-            }
-        return text.adding(clockGain: clockGain).adding(pause: pause)
     }
 }
 

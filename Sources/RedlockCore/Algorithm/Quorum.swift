@@ -50,16 +50,6 @@ package struct Quorum: Hashable, Sendable {
         !isMet(by: share.nodes.union(other.nodes).subtracting(nodes))
     }
 
-    /// Whether any one of these nodes may fail and the others still make a quorum. Also true if a list has no node to
-    /// spare at all.
-    func hasSpare(among nodes: NodeSet) -> Bool {
-        hasSpare(in: share, nodes: nodes) && hasSpare(in: other, nodes: nodes)
-    }
-
-    private func hasSpare(in share: Share, nodes: NodeSet) -> Bool {
-        share.count(nodes) > share.needed || share.nodes.count <= share.needed
-    }
-
     /// How many of these nodes may fail, whichever they are, and the others still make a quorum.
     package func spare(among nodes: NodeSet) -> Int {
         let spare = share.count(nodes) - share.needed

@@ -1,4 +1,4 @@
-/// The evidence that goes with a risk to a lease, or its loss. No decision depends on it.
+/// The evidence that goes with a failed renewal, or the loss of a lease. No decision depends on it.
 ///
 /// It has the votes of the round in which the lease was last in question: the attempt, or a renewal that failed. If this process has
 /// paused since a quorum last confirmed the lease, it blames the pause, and shows only votes from after it.
@@ -51,20 +51,6 @@ struct LeaseExplanation: Sendable {
         }
         let pause = reason == .notExtended ? context.pauseExplainingTimeouts(since: askedAt) : nil
         return ExtensionRefusal(reason: reason, votes: tally.votes, pause: pause)
-    }
-
-    func report(_ risk: Risk, of lease: Hold, keys: ConfirmedKeys, at context: borrowing Context) -> RiskReport {
-        let shown = risk == .noSpareNode ? keys.tally : tally
-        var report = RiskReport(
-            risk: risk, validUntil: lease.validUntil, votes: shown.votes, clockGain: lease.clockGain?.length)
-        guard risk == .notExtended else { return report }
-        if let pause = context.pauseExplainingExpiry(since: keys.latest.start, ttl: lease.ttl) {
-            report.votes = votes(since: pause.end, of: lease)
-            report.pause = pause.length
-        } else if !lease.isFailing, let renewal = lease.renewal {
-            report.votes = renewal.tally.votes
-        }
-        return report
     }
 
     /// The votes on commands that were sent at this instant or later; pending if there were none.

@@ -181,20 +181,6 @@ extension LockSession {
         return loss
     }
 
-    /// Tells the holder if the risk has changed. Call it after every change of a held lease.
-    mutating func reportRisk(effects: inout Effects) {
-        switch risk.update(for: machine.lease, keys: keys, at: effects.context) {
-        case .unchanged: break
-        case .ended:
-            effects.report(.recovered(id, validUntil: machine.lease.validUntil))
-            effects.answer(.recovered(id, validUntil: machine.lease.validUntil))
-        case .rose(let risk):
-            let report = explanation.report(risk, of: machine.lease, keys: keys, at: effects.context)
-            effects.report(.atRisk(id, report))
-            effects.answer(.atRisk(id, report))
-        }
-    }
-
     /// Passes a request for a hand-over on to the leader that it names. The lease stays valid and is renewed, so the next leader
     /// begins only after the release.
     func askToStepDown(_ ownerID: OwnerID, effects: inout Effects) {

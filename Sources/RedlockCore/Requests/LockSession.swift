@@ -31,7 +31,6 @@ struct LockSession: Sendable {
     // Holding
     var keys = ConfirmedKeys()
     var repairs = Repairs()
-    var risk = RiskState()
     var explanation = LeaseExplanation()
 
     // Kinds
@@ -83,10 +82,7 @@ struct LockSession: Sendable {
         case (.idle, .nextAttempt(let instant)): instant
         case (.idle, .overdue), (.ended, _): .distantFuture
         case (.acquiring, _): min(machine.attemptDeadline(policy), machine.patienceEnd(policy))
-        case (.held, _):
-            min(
-                min(machine.leaseDeadline(policy), repairs.deadline(for: machine.lease)),
-                risk.deadline(for: machine.lease, keys: keys))
+        case (.held, _): min(machine.leaseDeadline(policy), repairs.deadline(for: machine.lease))
         case (.lost, _): releasesAtExpiry ? machine.lease.validUntil : .distantFuture
         case (.releasing, _): minimumHold.keepsKey ? minimumHold.nextTry : machine.release.deadline
         }

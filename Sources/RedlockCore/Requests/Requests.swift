@@ -301,11 +301,7 @@ extension Requests {
                 locks[index].sendRenewal(effects: &effects)
             }
             if locks[index].machine.hasUnsentRenewal { backlog.addRenewal(of: locks[index], policy: effects.policy) }
-            if locks[index].machine.isHeld {
-                locks[index].reportRisk(effects: &effects)
-            } else if !locks[index].machine.isUndecided {
-                waiting.leave(index)
-            }
+            if !locks[index].machine.isHeld, !locks[index].machine.isUndecided { waiting.leave(index) }
             if backlog.isStale(locks[index]) { backlog.remove(index) }
             locks.settle(index, policy: effects.policy)
         }

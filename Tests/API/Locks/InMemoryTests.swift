@@ -101,7 +101,6 @@ struct InMemoryTests {
         nodes[2].refuse(with: "OOM command not allowed when used memory > 'maxmemory'.")
         await clock.advance(by: .seconds(60))
         #expect(lease.isValid)
-        #expect(!lease.isAtRisk)
         nodes[2].accept()
         await lease.release()
         await redlock.shutdown()

@@ -57,16 +57,6 @@ struct LeaseTests {
         #expect(await !lease.release())
     }
 
-    @Test("a lease is at risk while renewals fail, and no longer once it is lost")
-    func risk() async throws {
-        let lease = try await redlock.acquire("r")
-        for node in nodes { node.stop() }
-        await clock.advance(by: .seconds(6))
-        #expect(lease.isAtRisk)
-        await clock.advance(by: .seconds(24))
-        #expect(lease.loss != nil && !lease.isAtRisk)
-    }
-
     @Test("a node that expires keys early is reported, and the holder keeps its key", arguments: [false, true])
     func earlyExpiry(byClock: Bool) async throws {
         let events = redlock.events()

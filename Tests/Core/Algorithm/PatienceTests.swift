@@ -44,7 +44,7 @@ struct PatienceTests {
             #expect(script.unanswered(0).count == 1)
             script.reply(0, .granted)
             #expect(script.machine(of: lock).lease.validUntil == validUntil + .seconds(5))
-            #expect(script.risks.isEmpty)
+            #expect(!script.reports.contains { if case .notExtended = $0 { true } else { false } })
         }
     }
 

@@ -149,16 +149,6 @@ struct QuorumTests {
         #expect(Rules.quorum(of: nodes) + Rules.quorum(of: nodes + 1) > nodes + 1)
     }
 
-    @Test("there is a spare node if any one node may fail, ignoring lists whose quorum needs all nodes")
-    func spare() {
-        let quorum = Quorum(nodes: 7, lists: [set(0, 1, 2)])
-        #expect(quorum.hasSpare(among: set(0, 1, 2)))
-        #expect(!quorum.hasSpare(among: set(0, 2)))
-        #expect(Quorum(nodes: 7, lists: [set(0, 1)]).hasSpare(among: set(0, 1)))
-        #expect(joint.hasSpare(among: set(0, 1, 2, 3, 4, 5)))
-        #expect(!joint.hasSpare(among: set(0, 1, 2, 3, 4)), "the new list has exactly a quorum")
-    }
-
     @Test("A new node list with a single node takes part in the joint quorum")
     func listOfOne() {
         let quorum = Quorum(nodes: 4, lists: [NodeSet(first: 3), NodeSet(3)])

@@ -31,15 +31,12 @@ struct ClientClocksTests {
             Self.gain(script, .seconds(20))
             #expect(script.unconfirmedLeases == [script.now])
             #expect(script.unanswered(0).map(\.operation) == [.verb(.extend(milliseconds: 9_000))])
-            guard case .atRisk(let report)? = script.risks.last else { return script.complain("no risk") }
-            #expect(report.risk == .clockGained && report.clockGain == .seconds(20))
             // The wall clock was only set; the nodes still have the keys.
             for node in 0..<3 { script.serve(node) }
             guard case .extended(lock, let end, [])? = script.takeAnswers().last else {
                 return script.complain("not extended")
             }
             #expect(end > script.now + .milliseconds(8_890))
-            guard case .recovered? = script.risks.last else { return script.complain("not recovered") }
         }
     }
 

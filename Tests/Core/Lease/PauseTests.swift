@@ -252,21 +252,6 @@ struct PauseTests {
         }
     }
 
-    @Test("An at-risk report after a process pause names the pause, and an extension clears the risk")
-    func risk() {
-        play(nodes: 3) { script in
-            _ = script.hold(autoRenew: true)
-            script.pause(for: .seconds(7))
-            script.timer()
-            guard case .atRisk(let report)? = script.risks.first else { return script.complain("no risk") }
-            #expect(report.risk == .notExtended)
-            #expect(report.pause == .seconds(7) - .seconds(10) / 3)
-            #expect(report.votes == .counts((.pending, 3)))
-            script.reply(0..<3, .granted)
-            #expect(script.risks.count == 2)
-        }
-    }
-
     @Test("A loss by maximum hold does not name a pause")
     func unrelatedLoss() {
         play(nodes: 1) { script in
@@ -275,19 +260,6 @@ struct PauseTests {
             script.timer()
             #expect(loss(script)?.reason == .maximumHold)
             #expect(loss(script)?.pause == nil)
-        }
-    }
-
-    @Test("An at-risk report after a process pause includes no votes from before the pause")
-    func riskWithoutOldVotes() {
-        play(nodes: 3) { script in
-            _ = script.hold(autoRenew: true)
-            script.advance(by: .milliseconds(3_334))
-            script.reply(0, .granted)
-            script.pause(for: .seconds(3))
-            script.timer()
-            guard case .atRisk(let report)? = script.risks.first else { return script.complain("no risk") }
-            #expect(report.votes == .counts((.pending, 3)))
         }
     }
 

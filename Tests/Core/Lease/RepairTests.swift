@@ -67,7 +67,6 @@ struct RepairTests {
             _ = script.hold()
             script.advance(by: .seconds(8))
             for node in 0..<5 { #expect(script.operations(node) == [.verb(.acquire(milliseconds: 10_000))]) }
-            #expect(script.risks == [])
         }
     }
 

@@ -36,11 +36,6 @@ final class Script {
         case closed
     }
 
-    enum RiskNews: Hashable {
-        case atRisk(RiskReport)
-        case recovered(validUntil: Instant)
-    }
-
     private struct Node {
         var connection: ConnectionID?
         var isUp = false
@@ -81,7 +76,6 @@ final class Script {
         var lost = 0
         var released = 0
         var validUntil: Instant?
-        var risk: Risk?
 
         var isOver: Bool { validUntil == nil || lost > 0 || released > 0 }
     }
@@ -92,8 +86,6 @@ final class Script {
     private(set) var reports: [Report] = []
     /// Everything that callers were told so far.
     private(set) var told: [Told] = []
-    /// Risks that holders were told of. They are kept apart because most scripts are about something else.
-    private(set) var risks: [RiskNews] = []
     /// For each release that was to leave something, whether a quorum keeps it.
     private(set) var isMinimumHoldLost = false
     /// The leases whose releases have found them gone.
@@ -723,19 +715,8 @@ extension Script {
             unconfirmedLeases.append(validUntil)
             if accounts[lock]!.isOver { complain("a doubt about no lease") }
             if validUntil > now { accounts[lock]!.validUntil = validUntil }
-        case .atRisk(let lock, let report):
-            risks.append(.atRisk(report))
-            if isReportedAtRisk(lock, report.risk) { complain("a risk is told twice") }
-            accounts[lock]!.risk = report.risk
-            if accounts[lock]!.isOver || report.validUntil != accounts[lock]!.validUntil {
-                complain("a risk of no lease")
-            }
         case .foundGone(let lock, _): foundGone.append(lock)
         case .minimumHoldNotKept: isMinimumHoldLost = true
-        case .recovered(let lock, let validUntil):
-            risks.append(.recovered(validUntil: validUntil))
-            if accounts[lock]!.risk == nil || accounts[lock]!.isOver { complain("nothing to recover from") }
-            accounts[lock]!.risk = nil
         case .lost(let lock, let loss):
             told.append(.lost(lock, loss))
             accounts[lock]!.lost += 1
@@ -756,10 +737,6 @@ extension Script {
             if answers.count != nodes.count { complain("an admin request of \(answers.count) nodes") }
             adminRequests[Int(id.number)] = answers
         }
-    }
-
-    private func isReportedAtRisk(_ lock: LockID, _ risk: Risk) -> Bool {
-        accounts[lock]!.risk.map { $0 >= risk } ?? false
     }
 
     private func answered(_ callers: [ExtensionID], _ lock: LockID) {

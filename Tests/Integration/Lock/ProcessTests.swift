@@ -78,16 +78,16 @@ struct ProcessTests {
     func pausedHolder() async throws {
         let cluster = try await startCluster(nodes: 3)
         let nodes = cluster.urls.joined(separator: ",")
-        let worker = try Conversation([Programs.worker, "watch", nodes, "1", "3000", "1", "600000"])
+        let worker = try Conversation([Programs.worker, "watch", nodes, "watched", "3000"])
         await worker.expect("connected")
         await worker.expect("held", to: "go")
         worker.process.signal(SIGSTOP)
-        try await eventually("the keys are gone") { !cluster.hasKey("watched:0") }
+        try await eventually("the keys are gone") { !cluster.hasKey("watched") }
         worker.process.signal(SIGCONT)
         let (lines, _) = await worker.finish()
         let words = "this process did not run for at least"
         // The event and the error say the same.
-        for start in ["lost 'watched:0'", "error lost lock 'watched:0'"] {
+        for start in ["lost 'watched'", "error lost lock 'watched'"] {
             let line = try #require(lines.first { $0.hasPrefix(start) }, "\(lines)")
             #expect(line.contains(words), "\(line)")
             #expect(!line.contains("granted"), "\(line)")
@@ -103,7 +103,7 @@ struct ProcessTests {
     func slowNodes() async throws {
         let cluster = try await startCluster(nodes: 3)
         let nodes = cluster.urls.joined(separator: ",")
-        let worker = try Conversation([Programs.worker, "watch", nodes, "1", "10000", "1", "600000"])
+        let worker = try Conversation([Programs.worker, "watch", nodes, "watched", "10000"])
         await worker.expect("connected")
         await worker.expect("held", to: "go")
         for node in cluster.nodes { node.pause() }
@@ -114,27 +114,6 @@ struct ProcessTests {
         #expect(!lines.contains { $0.contains("did not run") || $0.contains("pause") }, "\(lines)")
         #expect(lines.contains { $0.contains("timed out") }, "\(lines)")
         _ = await worker.finish()
-    }
-
-    @Test("Processes that contend for locks on healthy nodes see no risk", .timeLimit(.minutes(5)))
-    func quietContention() async throws {
-        let cluster = try await startCluster()
-        // The workers list the nodes in opposite orders, so that they split the votes: one gets three nodes, the other
-        // two. 60 locks, each held longer than repair takes, but not until the first extension.
-        let workers = try [cluster.urls, cluster.urls.reversed()].map { nodes in
-            try Conversation([Programs.worker, "watch", nodes.joined(separator: ","), "30", "6000", "1", "1500"])
-        }
-        for worker in workers { await worker.expect("connected") }
-        var now = timespec()
-        unsafe clock_gettime(CLOCK_MONOTONIC, &now)
-        let start = now.tv_sec * 1_000_000_000 + now.tv_nsec + 100_000_000
-        for worker in workers { worker.write("\(start)") }
-        for worker in workers {
-            let (lines, status) = await worker.finish()
-            #expect(status == .exited(0))
-            #expect(lines.count { $0 == "held" } == 30)
-            #expect(lines.filter { $0 != "held" } == ["done"])
-        }
     }
 
     @Test("Answers that arrive while the client is stopped are not timeouts")

@@ -23,12 +23,6 @@ struct RepairTests {
         for node in nodes[3...] { await events.wait { $0.kind == .nodeDisconnected && $0.node == node.name } }
 
         let lease = try await redlock.acquire("resource", ttl: .seconds(60))
-        await nodes.passTime(until: events) { $0.kind == .atRisk }
-        try await eventually("the holder knows") { lease.isAtRisk }
-        #expect(lease.isValid)
-        let risk = events.events.first { $0.kind == .atRisk }
-        #expect(risk?.reason.contains("no spare node") == true)
-        #expect(risk?.votes.count { $0.kind == .granted } == 3)
 
         try await fourth.start()
         await nodes.passTime(until: events) { $0.kind == .repaired && $0.node == fourth.name }
@@ -37,8 +31,6 @@ struct RepairTests {
         #expect(left <= .milliseconds(59_625) || left == nodes[0].lifetime(of: "resource"))
         #expect(left >= lease.remaining)
         #expect(nodes.values(of: "resource")[3] == nodes.values(of: "resource")[0])
-        await nodes.passTime(until: events) { $0.kind == .recovered }
-        try await eventually("the holder knows") { !lease.isAtRisk }
 
         nodes[0].kill()
         try await lease.extend()
@@ -69,9 +61,8 @@ struct RepairTests {
     func foreign() async throws {
         let cluster = try await startCluster(nodes: 3)
         cluster.nodes[2].command("SET", "resource", "other", "PX", "300000")
-        let (redlock, events) = try Redlock.observed(cluster.urls) { $0.nodeTimeout = Self.nodeTimeout }
+        let (redlock, _) = try Redlock.observed(cluster.urls) { $0.nodeTimeout = Self.nodeTimeout }
         let lease = try await redlock.acquire("resource", ttl: .seconds(20), waitingUpTo: .seconds(60))
-        await events.wait(for: .atRisk)
         let third = cluster.nodes[2]
         try await eventually("a repair was tried") {
             guard case .string(let statistics) = third.command("INFO", "commandstats") else { return false }
@@ -120,7 +111,7 @@ struct RepairTests {
         #expect(!events.events.contains { $0.kind == .repaired })
     }
 
-    @Test("A lease that cannot be extended is at risk until an extension succeeds", arguments: Store.all)
+    @Test("A lease that cannot be extended reports the failure, and stays valid", arguments: Store.all)
     func extensionFails(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed()
@@ -129,17 +120,14 @@ struct RepairTests {
         try await nodes.waitUntilAllHave("resource")
         for node in nodes[..<2] { node.refuse(.tooFewReplicas) }
         await #expect(throws: RedlockError.self) { try await lease.extend() }
-        try await eventually("the holder knows") { lease.isAtRisk }
-        let risk = events.events.first { $0.kind == .atRisk }
-        #expect(risk?.reason.contains("renew") == true)
-        #expect(risk?.votes.count { $0.kind == .errorReply } == 2)
+        await events.wait(for: .renewalFailed)
+        let failure = events.events.first { $0.kind == .renewalFailed }
+        #expect(failure?.votes.count { $0.kind == .errorReply } == 2)
         #expect(lease.isValid)
         for node in nodes[..<2] { node.accept() }
         try await lease.extend()
-        await events.wait(for: .recovered)
-        try await eventually("the holder knows") { !lease.isAtRisk }
+        await events.wait(for: .renewed)
         await lease.release()
-        #expect(!lease.isAtRisk)
         await redlock.shutdown()
     }
 }

@@ -120,13 +120,13 @@ tests:
       - {series: 'redlock_votes_total{node="a:6379", vote="granted"}', values: "0+3x20"}
       - {series: 'redlock_votes_total{node="b:6379", vote="heldByAnother"}', values: "0+3x20"}
     alert_rule_test:
-      - {eval_time: 3m, alertname: RedlockLeasesAtRisk}
+      - {eval_time: 3m, alertname: RedlockRenewalsFail}
       - eval_time: 10m
-        alertname: RedlockLeasesAtRisk
+        alertname: RedlockRenewalsFail
         exp_alerts:
           - exp_labels: {severity: ticket, kind: renewalFailed}
             exp_annotations:
-              summary: "Event renewalFailed for minutes: extensions fail, or spare nodes are missing"
+              summary: "Renewals have been failing for minutes"
       - eval_time: 10m
         alertname: RedlockVotesFail
         exp_alerts:

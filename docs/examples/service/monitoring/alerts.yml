@@ -52,11 +52,11 @@ groups:
           unless redlock_events_total{kind=~"sameServer|nodeUnverified"} offset 10m)
         labels: {severity: ticket}
         annotations: {summary: "Event {{ $labels.kind }}: run redlock doctor"}
-      - alert: RedlockLeasesAtRisk
-        expr: increase(redlock_events_total{kind=~"renewalFailed|atRisk"}[5m]) > 0
+      - alert: RedlockRenewalsFail
+        expr: increase(redlock_events_total{kind="renewalFailed"}[5m]) > 0
         for: 5m
         labels: {severity: ticket}
-        annotations: {summary: "Event {{ $labels.kind }} for minutes: extensions fail, or spare nodes are missing"}
+        annotations: {summary: "Renewals have been failing for minutes"}
       - alert: RedlockVotesFail
         expr: >
           sum by (node, vote) (increase(redlock_votes_total{vote=~"unreachable|timedOut|errorReply|quarantined"}[5m])) > 0
