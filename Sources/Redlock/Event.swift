@@ -39,7 +39,7 @@ extension Redlock {
             public static let renewalFailed = Kind(rawValue: "renewalFailed")
             /// A node that did not have the lease's key has it now. ``Event/node`` is its endpoint.
             public static let repaired = Kind(rawValue: "repaired")
-            /// The lease is lost, and its holder knows it. Its validity ends in ``Event/remaining``. A shutdown or a hand-over is no loss.
+            /// The lease is lost, and its holder knows it. Its validity ends in ``Event/remaining``. A shutdown is no loss.
             public static let lost = Kind(rawValue: "lost")
             /// The last reference to a lease went away before its release. It is not renewed any more, and its lock expires.
             public static let dropped = Kind(rawValue: "dropped")

@@ -60,7 +60,7 @@ extension Redlock {
         var number = 1
         while true {
             let lease = try await acquire(
-                resource, LockKind<FencedLease>.candidate, ttl: ttl, until: .distantFuture, renewal: .scoped)
+                resource, LockKind<FencedLease>.job, ttl: ttl, until: .distantFuture, renewal: .scoped)
             let stepDown = WaitScope.current?.add {
                 lease.state.stepDown(RedlockError(.lost, RedlockError.steppingDown, resource: resource))
             }
@@ -68,7 +68,7 @@ extension Redlock {
             do {
                 guard
                     try await run(
-                        { try await body(Term(lease: $0, number: number)) }, under: lease, kind: .candidate,
+                        { try await body(Term(lease: $0, number: number)) }, under: lease, kind: .job,
                         isolation: isolation) != nil
                 else {
                     // The lease was over before the body could begin.
@@ -87,5 +87,5 @@ extension Redlock {
 
 extension RedlockError {
     /// The message of the loss by which a leader steps down. Its lease is renewed until the release.
-    static let steppingDown = "the leader steps down, for a hand-over or a graceful shutdown"
+    static let steppingDown = "the leader steps down for a graceful shutdown"
 }

@@ -140,9 +140,6 @@ extension Redlock.Lease {
         return await answering.waitCancellably(or: { loss })
     }
 
-    /// See ``LeaseState/requestsToStepDown()``.
-    package func requestsToStepDown() -> AsyncStream<Void> { state.requestsToStepDown() }
-
     /// Cancels the task of a body when the lease is lost.
     ///
     /// Cancelling a task runs its cancellation handlers, so the event loop leaves it to a side thread. With a manual clock it does

@@ -25,7 +25,6 @@ private enum LockForm: Hashable {
     case permit(of: Int)
     case minimumHold(Duration)
     case job
-    case candidate
 }
 
 extension Redlock.LockKind where Held == Redlock.FencedLease {
@@ -77,11 +76,8 @@ extension Redlock.LockKind where Held == Redlock.Lease {
 }
 
 extension Redlock.LockKind {
-    /// The exclusive lock of a job.
-    static var job: Self { Self(form: .job) }
-
-    /// An exclusive lock whose holder can be asked to step down.
-    package static var candidate: Self { Self(form: .candidate) }
+    /// The exclusive lock of a job or a leader.
+    package static var job: Self { Self(form: .job) }
 
     var isExclusive: Bool { form == .exclusive }
 
@@ -126,9 +122,6 @@ extension Redlock.LockKind {
             hasFencing = false
         case .minimumHold(let minimum): request.minimumHold = Nanoseconds(minimum)
         case .job: request.workload = .job
-        case .candidate:
-            request.stepsDown = true
-            request.workload = .job
         }
     }
 

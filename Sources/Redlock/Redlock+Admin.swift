@@ -43,9 +43,6 @@ extension Redlock {
     package func votes(_ votes: [Vote]) -> [NodeVote] { driver.votes(votes) }
 
     package func vote(_ failure: Vote.Failure, of node: Int) -> NodeVote { driver.nodeVote(.failed(failure), of: node) }
-
-    /// Whether the deadline has passed on this client's clock.
-    package func hasPassed(_ deadline: Instant) -> Bool { driver.clock.now() >= deadline }
 }
 
 extension Driver {

@@ -42,7 +42,6 @@ public final class Redlock: Sendable {
     private let stores: [Capabilities]?
     /// Whether a password can change while the instance runs.
     private let hasChangingCredentials: Bool
-    package var hasRedisNode: Bool { stores?.contains(.redis) ?? true }
     /// What all requests begin with, so that they share its options.
     let plainRequest: AcquireRequest
     /// One for each partition.

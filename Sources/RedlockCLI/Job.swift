@@ -308,13 +308,6 @@ extension Job {
         }
     }
 
-    /// Asks the command to end for a hand-over, as a SIGTERM to this program does. It takes its time: the lock is renewed meanwhile.
-    func stepDown() {
-        guard let child = leader, interruptions[SIGTERM] == nil, termination == nil else { return }
-        log.warning("a hand-over was requested; the lock is released when the command has ended", event: "stepsDown")
-        pass(ReceivedSignal(number: SIGTERM, isFromTerminal: false, sender: getpid()), to: child)
-    }
-
     private func signalAfterLoss(_ number: Int32, to child: ChildProcess, loss: String) {
         do throws(ChildProcess.SignalFailure) {
             try descendants.signal(number, of: child)

@@ -9,7 +9,7 @@ package enum RedlockCommand {
 
     private static let everyday = [
         RunCommand.subcommand, StatusCommand.subcommand, ListCommand.subcommand, BreakCommand.subcommand,
-        HandOverCommand.subcommand, DoctorCommand.subcommand, InitCommand.subcommand, TicketCommands.acquire,
+        DoctorCommand.subcommand, InitCommand.subcommand, TicketCommands.acquire,
         TicketCommands.extend, TicketCommands.release,
     ]
 

@@ -113,11 +113,10 @@ enum RunCommand {
         let watch = MainThread.start {
             if let loss = await lease.waitForLoss() { job.endBecauseLost(EventLog.withOptionNames(loss.description)) }
         }
-        let handOver = MainThread.start { for await _ in lease.requestsToStepDown() { job.stepDown() } }
         let renewals = MainThread.start {
             await job.log.watchRenewals(ttl: options.ttl, maximumHold: options.configuration.maximumHold)
         }
-        defer { for task in [watch, handOver, renewals] { task.cancel() } }
+        defer { for task in [watch, renewals] { task.cancel() } }
         var variables = variables
         if let permit = lease.permit { variables.append("\(permitVariable)=\(permit)") }
         if let token = lease.fencingTokenIfAny { variables.append("\(Job.fencingVariable)=\(token)") }

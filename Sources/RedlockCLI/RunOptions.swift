@@ -24,7 +24,7 @@ struct RunOptions: Sendable {
     let job: Job.Settings
 
     var kind: LockKind<Lease> {
-        if isForever, sharing == nil, resource.all.count == 1 { return .candidate }
+        if isForever, sharing == nil, resource.all.count == 1 { return .job }
         return sharing ?? minimumHold.map { .exclusive(holdingAtLeast: $0) } ?? .exclusive
     }
     /// The keys on the nodes: the prefix and each name.
@@ -68,7 +68,8 @@ struct RunOptions: Sendable {
             .missing("command", short: "c", replacement: "write RESOURCE -- sh -c 'COMMAND'"),
             .missing(
                 "priority",
-                replacement: "candidates lead in the order in which they came; `redlock hand-over` moves a leader"),
+                replacement: "candidates lead in the order in which they came; stop the leader to let the next one lead"
+            ),
         ]
 
     /// The end of the help.

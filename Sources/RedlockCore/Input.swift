@@ -86,7 +86,7 @@ package enum CallerAnswer: Sendable {
     case lost(LockID, Loss)
     /// The release has found that a quorum lacks the key, although the lease was valid. ``released(_:)`` follows.
     case foundGone(LockID, Loss)
-    /// There is a hand-over or a shutdown, so the holder is to end its work and release. The lease stays held.
+    /// The client is shutting down, so the holder is to end its work and release. The lease stays held.
     case stepsDown(LockID)
     /// No quorum is known to have the rest of the minimum hold. ``released(_:)`` follows.
     case minimumHoldNotKept(LockID)

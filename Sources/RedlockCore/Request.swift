@@ -8,8 +8,6 @@ package struct AcquireRequest: Hashable, Sendable {
     package var workload: Workload
     /// Whether the lease is renewed until it is released.
     package var autoRenew: Bool
-    /// Whether its holder listens for a request to step down.
-    package var stepsDown = false
     /// Whether the lease is certain to be released when its work has stopped. A shutdown then renews it until that release.
     package var isScoped = false
     /// Whether it ends when too many nodes refuse this client's user, instead of waiting for that to change.

@@ -73,8 +73,8 @@ extension EtcdScript {
             self.init(request: { _ in request }) { result, _ in .answer(result.succeeded ? .granted : .refused()) }
             // A full etcd refuses leases, but not the writes in a nested transaction. So a trial write asks for a lease.
             if text == old { seconds = Capabilities.etcd.shortestTTL.secondsRoundedUp }
-        case (.ask(.clock), nil), (.requestHandOver, nil):
-            preconditionFailure("etcd has no wall clock and no channels")
+        case (.ask(.clock), nil):
+            preconditionFailure("etcd has no wall clock")
         }
     }
 

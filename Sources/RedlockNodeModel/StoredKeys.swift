@@ -299,9 +299,6 @@ extension StoredKeys {
         case .verb:
             guard loadScript(of: command) else { return (Self.unknownScript, .nothing) }
             return executeOnSharedHolders(command, origin: origin, resource: resource, at: Self.wall(reading))
-        case .requestHandOver:
-            published.append((resource, .stepDown(command.ownerID)))
-            return (.granted, .nothing)
         case .ask(.key): return (.key(report(resource, at: Self.wall(reading))), .nothing)
         case .ask, .write, .replaceRecord: preconditionFailure("the keys do not know their server")
         }

@@ -78,9 +78,6 @@ struct AnswerReader {
             add(Answer(reply, to: verb), to: &answers)
         case nil: try recordCheck?.compare(reply, passingTo: &answers)
         case .write: add(reply == .ok ? .granted : .failed(NodeError(reply)), to: &answers)
-        case .requestHandOver:
-            let answer: Answer = if case .integer(0...) = reply { .granted } else { .failed(NodeError(reply)) }
-            add(answer, to: &answers)
         case .replaceRecord:
             switch reply {
             case .integer(1): add(.granted, to: &answers)

@@ -34,9 +34,6 @@ package struct CommandFormatter {
         case .write(let value, let milliseconds):
             let arguments = [String(value.version), value.stored, milliseconds.map(String.init)].compactMap { $0 }
             return format(["EVAL", Script.write.source, "1"].words + [command.key] + arguments.words)
-        case .requestHandOver:
-            return format(
-                ["PUBLISH"].words + [Channel.name(of: command.key), Channel.Message.stepDown(command.ownerID).payload])
         }
     }
 

@@ -33,7 +33,6 @@ extension SQLScript {
             self.init(verb, of: command, label: label)
             newKey = command.setsKey ? command.key : nil
             isRelease = command.isRelease
-        case .requestHandOver: preconditionFailure("the store refuses it")
         case .write(let value, let milliseconds):
             let write = SQLStatement.write(key: command.key, value, milliseconds: milliseconds ?? Self.endlessTime)
             self.init(command.key, statements: [write]) { _ in .granted }

@@ -114,8 +114,8 @@ extension InMemoryNodes {
     /// Whether any node has the key.
     public func hasKey(_ key: some Redlock.ResourceConvertible) -> Bool { keys(of: key).contains { $0 != nil } }
 
-    /// How many instances of `Redlock` are subscribed to the key on at least one node: their callers wait for its release. A leader
-    /// counts too. To test an order, use ``queueLength(of:)``.
+    /// How many instances of `Redlock` are subscribed to the key on at least one node: their callers wait for its release.
+    /// To test an order, use ``queueLength(of:)``.
     public func waiters(for key: some Redlock.ResourceConvertible) -> Int {
         let channel = Channel.name(of: key.lockResource.bytes)
         return state.withLock { state in

@@ -28,8 +28,8 @@ struct ForeverTests {
         #expect(!cluster.hasKey("service"))
     }
 
-    @Test("A command that runs forever steps down on request, and has longer than its TTL to stop")
-    func handOver() async throws {
+    @Test("A leader that gets SIGTERM has longer than its TTL to stop, and then the standby leads")
+    func stoppedLeader() async throws {
         let cluster = try await startCluster(nodes: 3)
         try await cluster.expect(
             """
@@ -39,11 +39,9 @@ struct ForeverTests {
             await() { for _ in $(seq 600); do eval "$1" && return; sleep 0.1; done; echo "never: $1"; }
             lead one & one=$!; await 'grep -q one $log'
             lead two & two=$!; await '$R status $LOOK r | grep -q position'
-            $R hand-over --quarantine off --node-timeout 10s r; code=$?
-            await 'grep -q two $log'; echo $(cat $log); kill $one $two; wait; rm $log; exit $code
-            """, saying: "a hand-over was requested", "one stopped two")
-        try await cluster.expect(
-            "$ACQUIRE --ttl 60s s; $R hand-over --quarantine off --node-timeout 10s --wait 100ms s", exits: 75)
+            kill $one
+            await 'grep -q two $log'; echo $(cat $log); kill $two; wait; rm $log
+            """, saying: "one stopped two")
     }
 
     @Test("A command that runs forever pauses for longer after each failure")

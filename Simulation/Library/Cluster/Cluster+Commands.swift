@@ -199,7 +199,7 @@ extension Command {
         case .repair(let milliseconds): "repair \(milliseconds)"
         case .release(.nothing): "release"
         case .release(.lock(let milliseconds)): "release, and keep for \(milliseconds)"
-        case nil: operation == .requestHandOver ? "request a hand-over" : "read or write a record"
+        case nil: "read or write a record"
         }
     }
 }

@@ -413,11 +413,8 @@ extension Driver {
                     votes: votes(loss.votes, after: loss.pause)))
         case .stepsDown(let lock):
             guard let recipient = callers[lock] else { return }
-            let reason =
-                isShuttingDown.withLock { $0 }
-                ? RedlockError(.shutDown, Loss.Reason.shutDown.message, resource: recipient.resource)
-                : RedlockError(.lost, RedlockError.steppingDown, resource: recipient.resource)
-            recipient.lease?.stepDown(reason)
+            recipient.lease?.stepDown(
+                RedlockError(.shutDown, Loss.Reason.shutDown.message, resource: recipient.resource))
         case .minimumHoldNotKept(let lock):
             callers.lease(of: lock)?.withLock { $0.isMinimumHoldLost = true }
         case .released(let lock):

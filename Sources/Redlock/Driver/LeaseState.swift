@@ -53,8 +53,6 @@ struct LeaseState: Sendable {
         /// Keyed by ID, so that one is removed in constant time.
         var lossHandlers: [UInt64: LossHandler] = [:]
         var lossHandlerCount: UInt64 = 0
-        /// Set by a holder that steps down by itself.
-        var stepDownRequests: AsyncStream<Void>.Continuation?
     }
 
     typealias LossHandler = @Sendable (RedlockError?) -> Void
@@ -93,13 +91,6 @@ extension LeaseState {
         }
         if let outcome { handler(outcome) }
         return id
-    }
-
-    /// Requests for a hand-over, which do not count as a loss from now on.
-    func requestsToStepDown() -> AsyncStream<Void> {
-        let (stream, continuation) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
-        withLock { $0.watchers().stepDownRequests = continuation }
-        return stream
     }
 
     func removeLossHandler(_ id: UInt64) {
@@ -159,10 +150,9 @@ extension LeaseState {
         }
     }
 
-    /// Passes on a request for a hand-over. Unless the holder listens for that, its body is cancelled as for a loss.
+    /// Cancels the holder's body as for a loss, although the lease is still renewed. An earlier loss keeps its reason.
     func stepDown(_ reason: RedlockError) {
-        let (requests, isLost) = withLock { ($0.storedWatchers?.stepDownRequests, $0.loss != nil) }
-        if let requests { requests.yield() } else if !isLost { recordLoss(reason) }
+        if withLock({ $0.loss == nil }) { recordLoss(reason) }
     }
 
     func recordLoss(_ loss: RedlockError) {

@@ -42,11 +42,10 @@ package struct Capabilities: Hashable, Sendable {
     package func refusal(of command: Command) -> Answer? {
         let reason: String?
         switch command.operation {
-        case .requestHandOver where !hasAllModes: reason = "\(store) does not support hand-overs"
         case .ask(.clock) where !hasWallClock: reason = "the locks of \(store) do not depend on a wall clock"
         case .verb(.acquire(let milliseconds, _)):
             reason = problem(with: command.mode, ttl: .milliseconds(milliseconds))
-        case .verb, .write, .requestHandOver, .ask, .replaceRecord: reason = problem(with: command.mode)
+        case .verb, .write, .ask, .replaceRecord: reason = problem(with: command.mode)
         }
         return reason.map { .failed(.other, $0) }
     }

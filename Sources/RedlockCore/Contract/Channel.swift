@@ -16,15 +16,11 @@ package enum Channel {
         case turn(WaitQueue.Order)
         /// All waiters are to ask again: a node without a queue has deleted the key, or the work is done.
         case free
-        /// The leader with this owner ID is asked to step down.
-        case stepDown(OwnerID)
 
         /// Reads the ``payload``; nil for anything else.
         package init?(_ payload: [UInt8]) {
             if payload == Message.free.payload {
                 self = .free
-            } else if let ownerID = OwnerID(payload) {
-                self = .stepDown(ownerID)
             } else if let order = WaitQueue.Order(String(decoding: payload, as: UTF8.self)) {
                 self = .turn(order)
             } else {
@@ -36,7 +32,6 @@ package enum Channel {
             switch self {
             case .turn(let order): [UInt8](order.description.utf8)
             case .free: [UInt8]("free".utf8)
-            case .stepDown(let ownerID): [UInt8](ownerID.description.utf8)
             }
         }
     }

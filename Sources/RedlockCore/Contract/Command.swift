@@ -2,8 +2,6 @@
 package struct Command: Hashable, Sendable {
     package enum Operation: Hashable, Sendable {
         case verb(Verb)
-        /// Ask the leader with this owner ID to step down, on the channel of the key. Answer: `granted`.
-        case requestHandOver
         /// Store the value under the key, unless that has this version or a higher one. Nil is no expiry. Answer in both cases: `granted`.
         indirect case write(VersionedValue, milliseconds: Int64?)
         case ask(Question)

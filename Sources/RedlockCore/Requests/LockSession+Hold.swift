@@ -180,10 +180,4 @@ extension LockSession {
         refuseExtensions(reason == .expired ? .expired : .lost, effects: &effects)
         return loss
     }
-
-    /// Passes a request for a hand-over on to the leader that it names. The lease stays valid and is renewed, so the next leader
-    /// begins only after the release.
-    func askToStepDown(_ ownerID: OwnerID, effects: inout Effects) {
-        if machine.isHeld, request.stepsDown, ownerID == machine.attempt.ownerID { effects.answer(.stepsDown(id)) }
-    }
 }

@@ -152,7 +152,6 @@ extension Requests {
                 Backlog.staggerFirstRenewal(of: &locks[index].machine, group: index / groupSize)
             }
             waiting.recordGrant(index, isShared: locks[index].request.mode.hasSharedHolders, at: effects.context)
-            if locks[index].request.stepsDown { waiting.listen(for: index, effects: &effects) }
         case .refused(let refusal): waiting.recordRefusal(index, refusal: refusal)
         case .retry(let refusal):
             waiting.recordRefusal(index, refusal: refusal)
@@ -255,7 +254,6 @@ extension Requests {
                 switch message {
                 case .turn(let order) where order != locks[head].queue?.entry.order: break
                 case .turn, .free: notify(head, by: node, effects: &effects)
-                case .stepDown(let ownerID): locks[head].askToStepDown(ownerID, effects: &effects)
                 }
             }
         }

@@ -1,5 +1,4 @@
 import Redlock
-import RedlockAdmin
 import RedlockPlatform
 import RedlockTestSupport
 import RedlockTesting
@@ -42,40 +41,6 @@ struct LeadershipTests {
             for task in tasks { runs += try await task.value ?? 0 }
             #expect(runs == 1)
         }
-    }
-
-    @Test("a hand-over ends the term, and the next in the queue leads", .timeLimit(.minutes(1)), arguments: [0, 1, 2])
-    func handOverOnRequest(asker: Int) async throws {
-        let nodes = InMemoryNodes(3)
-        let processes = try (0..<3).map { _ in try Redlock(nodes: nodes) }
-        let (stream, signs) = AsyncStream.makeStream(of: (Sign, Int64).self)
-        var iterator = stream.makeAsyncIterator()
-        var tasks = [Self.campaign("one", processes[0], signs, pause: .seconds(60))]
-        #expect(await iterator.next()?.0 == .began("one", term: 1))
-        tasks.append(Self.campaign("two", processes[1], signs))
-        await nodes.wait { $0.allSatisfy { $0.queueLength(of: "scheduler") == 1 } }
-        try await processes[asker].handOver("scheduler")
-        #expect(await iterator.next()?.0 == .ended("one"))
-        #expect(await iterator.next()?.0 == .began("two", term: 1))
-        for task in tasks { task.cancel() }
-        for process in processes { await process.shutdown() }
-    }
-
-    @Test("a hand-over request does not affect a holder that is not a leader")
-    func noLeader() async throws {
-        let nodes = InMemoryNodes(3)
-        let (one, two) = (
-            try Redlock(nodes: nodes), try Redlock(nodes: nodes, configuration: Redlock.Configuration())
-        )
-        let lease = try await one.acquire("r", ttl: .seconds(60), autoRenew: false)
-        for process in [one, two] {
-            let error = await #expect(throws: RedlockError.self) {
-                try await process.handOver("r", waitingUpTo: .milliseconds(50))
-            }
-            #expect(error?.code == .heldByAnother && lease.isValid)
-        }
-        await lease.release()
-        for process in [one, two] { await process.shutdown() }
     }
 
     @Test("one process leads at a time; when it is cancelled, the next leads with a higher token")

@@ -210,34 +210,6 @@ struct WaitQueueTests {
         #expect(scene.order == [0, 1])
     }
 
-    @Test("A leader that steps down keeps its lock until its work has ended")
-    func slowLeader() async throws {
-        let scene = try Scene(processes: 2)
-        let (signs, sign) = AsyncStream.makeStream(of: Void.self)
-        let (ends, end) = AsyncStream.makeStream(of: Void.self)
-        let ending = Task { for await _ in ends {} }
-        let leader = Task {
-            try await scene.processes[0].lead("r") { term in
-                sign.yield()
-                await term.lease.waitForLoss()
-                sign.yield()
-                await ending.value
-            }
-        }
-        var iterator = signs.makeAsyncIterator()
-        await iterator.next()
-        let holder = scene.nodes.holder(of: "r")
-        await scene.nodes.wait { $0.waiters(for: "r") == 1 }
-        let request = Task { try await scene.processes[1].handOver("r", waitingUpTo: .seconds(600)) }
-        await iterator.next()
-        await scene.clock.advance(by: .seconds(30))
-        #expect(scene.nodes.holder(of: "r") == holder)
-        end.finish()
-        try await request.value
-        leader.cancel()
-        try await scene.end()
-    }
-
     @Test("queueLength ignores an in-memory node that returns only errors")
     func refusingNode() async throws {
         let scene = try Scene(processes: 2)

@@ -90,8 +90,6 @@ final class Script {
     private(set) var isMinimumHoldLost = false
     /// The leases whose releases have found them gone.
     private(set) var foundGone: [LockID] = []
-    /// The leaders that were told to step down.
-    private(set) var steppingDown: [LockID] = []
     /// The ends of validity of leases in doubt.
     private(set) var unconfirmedLeases: [Instant] = []
     /// How far the client's wall clock is ahead of its boot clock; nil if the shell does not read it.
@@ -143,7 +141,7 @@ extension Script {
     func acquire(
         _ key: String = "resource", ttl: Nanoseconds = .seconds(10), wait: Nanoseconds = .zero, attempts: Int? = nil,
         autoRenew: Bool = false, maximumHold: Nanoseconds? = nil, names: [String] = [], wallClock: Int64? = nil,
-        mode: Mode = .exclusive, minimumHold: Nanoseconds? = nil, stepsDown: Bool = false, workload: Workload = .request
+        mode: Mode = .exclusive, minimumHold: Nanoseconds? = nil, workload: Workload = .request
     ) -> LockID {
         let lock = engine.newLock()!
         accounts[lock] = Account()
@@ -152,7 +150,6 @@ extension Script {
             deadline: now + wait, maximumAttempts: attempts, autoRenew: autoRenew, maximumHold: maximumHold,
             minimumHold: minimumHold, mode: names.isEmpty ? mode : .several,
             wallClock: wallClock.map { WallClockReading(microseconds: $0, at: now) })
-        request.stepsDown = stepsDown
         request.workload = workload
         handle(.acquire(lock, request))
         return lock
@@ -468,9 +465,6 @@ extension Script {
         let held = nodes[node].keys[command.key].flatMap { now < $0.expiry ? $0 : nil }
         switch command.operation {
         case .verb(let verb): return execute(verb, of: command, held, on: node)
-        case .requestHandOver:
-            publish(command, .stepDown(command.ownerID), on: node)
-            return .granted
         case .write, .ask(.value): return .granted
         case .ask(.identity): return .identity(handshake(of: node))
         case .replaceRecord(let text, let old):
@@ -730,8 +724,7 @@ extension Script {
             // For its holder here, that is the end of the lease.
             if isForgotten { accounts[lock]!.released += 1 }
         case .stepsDown(let lock):
-            steppingDown.append(lock)
-            if !session(of: lock).request.stepsDown { complain("a step down, although no request has asked for that") }
+            if !session(of: lock).request.isScoped { complain("a step down of a lease without a body") }
         case .adminAnswered(let id, let answers):
             if adminRequests[Int(id.number)] != nil { complain("an admin request is answered twice") }
             if answers.count != nodes.count { complain("an admin request of \(answers.count) nodes") }

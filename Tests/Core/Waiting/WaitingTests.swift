@@ -271,19 +271,6 @@ struct WaitingTests {
         }
     }
 
-    @Test("A leader steps down only if the request names its lease")
-    func stepsDown() throws {
-        try play(nodes: 1) { script in
-            let lock = script.acquire(stepsDown: true)
-            script.run()
-            script.listening(0)
-            script.tell(0, .stepDown(OwnerID(number: 1)))
-            #expect(script.steppingDown.isEmpty)
-            script.tell(0, .stepDown(try #require(script.engine.ownerID(of: lock))))
-            #expect(script.steppingDown == [lock] && script.machine(of: lock).isHeld)
-        }
-    }
-
     @Test("A release that is announced during an attempt causes another attempt")
     func releaseDuringVotes() {
         waiting { script, _ in
@@ -466,7 +453,7 @@ struct WaitingTests {
     @Test(
         "Every message is read back from its payload",
         arguments: [
-            Channel.Message.free, .stepDown(OwnerID(number: 5)), .turn(WaitQueue.Order(arrival: .seconds(1))),
+            Channel.Message.free, .turn(WaitQueue.Order(arrival: .seconds(1))),
         ])
     func messageRoundTrip(message: Channel.Message) {
         #expect(Channel.Message(message.payload) == message)

@@ -166,12 +166,13 @@ struct WaitQueueTests {
         await redlock.shutdown()
     }
 
-    @Test("A leader subscribes again after a node has refused that for a while")
+    @Test("A waiter subscribes again after a node has refused that for a while")
     func busyNode() async throws {
         let cluster = try await startCluster(nodes: 1)
         let node = cluster.nodes[0]
         let redlock = try Redlock.forTest(cluster.urls)
-        let lease = try await redlock.acquire("r", .candidate, ttl: .seconds(60))
+        node.command("SET", "r", "other", "PX", "600000")
+        let waiter = Task { try await redlock.acquire("r", waitingUpTo: .seconds(600)) }
         try await eventually("it listens") { node.command("PUBLISH", "redlock:r", "1") == .integer(1) }
         // Only newer servers refuse it.
         cluster.onAll("CONFIG", "SET", "maxmemory", "1")
@@ -181,7 +182,8 @@ struct WaitQueueTests {
         }
         cluster.onAll("CONFIG", "SET", "maxmemory", "0")
         try await eventually("it listens again") { node.command("PUBLISH", "redlock:r", "1") == .integer(1) }
-        await lease.release()
+        node.command("DEL", "r")
+        try await waiter.value.release()
         await redlock.shutdown()
     }
 

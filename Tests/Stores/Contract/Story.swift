@@ -147,11 +147,7 @@ extension Story {
         verbs += Array(repeating: .release(), count: 4)
         if take.mode == .exclusive || take.mode == .several { verbs += [.raise(to: number), .raise(to: number)] }
         if take.mode == .exclusive { verbs.append(.release(keeping: .lock(milliseconds: ttl))) }
-        let operation = random.choose(
-            verbs.map { .verb($0) } + (take.mode == .exclusive ? [Command.Operation.requestHandOver] : []))
-        return Command(
-            operation, key: take.key, ownerID: take.ownerID,
-            mode: take.mode)
+        return Command(.verb(random.choose(verbs)), key: take.key, ownerID: take.ownerID, mode: take.mode)
     }
 }
 

@@ -18,8 +18,8 @@ struct AnswerTests {
     @Test("The replies to a multi-command query form one answer, and an unsolicited reply is an error")
     func order() throws {
         var reader = AnswerReader()
-        reader.expect(.requestHandOver, .requestHandOver, .ask(.key))
-        var answers = try [.integer(0), .integer(0), .null, .integer(-2)].map { try reader.read($0) }
+        reader.expect(.verb(.extend(milliseconds: 1)), .verb(.extend(milliseconds: 1)), .ask(.key))
+        var answers = try [.integer(1), .integer(1), .null, .integer(-2)].map { try reader.read($0) }
         reader.expect(.verb(.release()))
         answers += try [.null, .null, .integer(1)].map { try reader.read($0) }
         #expect(answers == [.granted, .granted, nil, nil, nil, .key(KeyReport()), .released])
@@ -77,8 +77,6 @@ struct AnswerTests {
             (extend, .integer(2), violation("the number 2")), (extend, .ok, violation("a status")),
             (extend, .null, violation("a null")),
             (.verb(.release()), .integer(1), .granted), (.verb(.release()), .integer(0), .missing),
-            (.requestHandOver, .integer(1), .granted), (.requestHandOver, .integer(0), .granted),
-            (.requestHandOver, .null, violation("a null")),
             (.verb(.acquire(milliseconds: 1, .contended)), .ok, .granted),
             (.verb(.acquire(milliseconds: 1, .contended)), held(7, 0), .heldByAnother),
             (

@@ -56,7 +56,6 @@ struct CommandFormatterTests {
         .verb(.extend(milliseconds: 10_000)),
         .verb(.acquire(milliseconds: 10_000, .fenced(proposedToken: 7))), .verb(.raise(to: 8)),
         .verb(.repair(milliseconds: 10_000)),
-        .requestHandOver,
     ]
 
     @Test("A label follows the owner ID in the value of a key, and in nothing else", arguments: forms)

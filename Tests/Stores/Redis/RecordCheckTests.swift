@@ -33,7 +33,8 @@ struct RecordCheckTests {
     @Test("Only a write with lock commands ends with a read of the record")
     mutating func readsOnce() {
         let reads = [
-            write(.ask(.clock)), write(Self.acquire, Self.acquire), write(), write(.requestHandOver),
+            write(.ask(.clock)), write(Self.acquire, Self.acquire), write(),
+            write(.replaceRecord("first", insteadOf: nil)),
             write(Self.acquire, .ask(.clock)),
         ]
         #expect(reads == [false, true, false, false, true])
@@ -41,7 +42,9 @@ struct RecordCheckTests {
 
     @Test("A grant waits for the record, and no later answer overtakes it")
     mutating func order() throws {
-        write(.requestHandOver, Self.acquire, .replaceRecord("new", insteadOf: nil), .verb(.release()))
+        write(
+            .replaceRecord("first", insteadOf: nil), Self.acquire, .replaceRecord("new", insteadOf: nil),
+            .verb(.release()))
         try receive(.error("ERR first"), .ok, .integer(0), .integer(1))
         #expect(answers == [.failed(.other, "ERR first")])
         try receive(Self.record)
