@@ -10,11 +10,8 @@ struct DoctorArguments: Sendable {
     let examination: Examination
     let expected: Expectations
     let asJSON: Bool
-    /// The pause between two examinations; nil for a single one.
-    let interval: Duration?
 
     private static let timeoutLimits: ClosedRange<Duration> = .milliseconds(10) ... .seconds(60)
-    private static let intervalLimits: ClosedRange<Duration> = .milliseconds(100) ... .seconds(3_600)
 
     static let declared: [Option] =
         [
@@ -22,9 +19,7 @@ struct DoctorArguments: Sendable {
             Option("ttl", value: .text("TIME"), help: "the TTL that has to survive a failover (30s)").orVariable(
                 "REDLOCK_TTL"),
             .init("timeout", value: .text("TIME"), help: "time limit for all nodes together (10s; SQL 20s)"),
-            .init("watch", help: "repeat the examination, and print what changes"),
-            .init("interval", value: .text("TIME"), help: "time between examinations with --watch (2s)"),
-            .init("json", help: "print a JSON object for each examination"),
+            .init("json", help: "print the result as a JSON object"),
         ] + ClientOptions.options
 
     init(_ arguments: Arguments) throws(UsageError) {
@@ -52,11 +47,6 @@ struct DoctorArguments: Sendable {
             throw UsageError("--resource has \(bad.bytes.count) bytes; it must have 1 to \(Limits.resourceBytes)")
         }
         expected.resources = resources.map(\.bytes)
-        let interval = try arguments.time("interval", Self.intervalLimits)
-        guard arguments.has("watch") || interval == nil else {
-            throw UsageError("--interval is for --watch")
-        }
-        self.interval = arguments.has("watch") ? interval ?? .seconds(2) : nil
         self.expected = expected
         asJSON = arguments.has("json")
         let urls = try NodeOptions.urls(arguments)

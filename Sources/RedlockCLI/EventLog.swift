@@ -38,7 +38,7 @@ struct EventLog: Sendable {
     /// Creates the client whose events this prints.
     func client(of nodes: [String], configuration: Redlock.Configuration) throws -> Redlock {
         // A thread that serves a lock must not wait for the reader of standard error.
-        try Console.queue(.errors, droppedLine: { droppedLine($0) })
+        try Console.queueErrors(droppedLine: { droppedLine($0) })
         let redlock = try Redlock(nodes: nodes, configuration: configuration)
         started(redlock)
         // The client keeps its first events for the observer, so they follow the first line.

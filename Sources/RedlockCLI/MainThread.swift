@@ -27,12 +27,6 @@ package actor MainThread {
     static func sleep(until time: ContinuousClock.Instant) async {
         await withCheckedContinuation { MainLoop.shared.wake($0, at: time) }
     }
-
-    /// Returns at this time, or within a second after standard output has failed or lost its reader.
-    @MainThread
-    static func sleepWhileOutputIsRead(until time: ContinuousClock.Instant) async {
-        repeat { await sleep(until: min(time, .now + .seconds(1))) } while Console.isOutputRead && .now < time
-    }
 }
 
 /// A signal that the process received.

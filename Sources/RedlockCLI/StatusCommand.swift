@@ -11,8 +11,6 @@ enum StatusCommand {
         options: ReadOnlyClient.options + [
             .init("prefix", value: .bytes("TEXT"), help: "all locks whose names begin with TEXT"),
             .init("max-age", value: .text("TIME"), help: "exit with 0 if the job has succeeded within TIME, else 1"),
-            .init("watch", help: "repeat, and print changes"),
-            .init("interval", value: .text("TIME"), help: "time between two reports with --watch (1s)"),
             .init("json", help: "print a JSON object for each resource"),
         ],
         notes: """
@@ -23,36 +21,25 @@ enum StatusCommand {
             """,
         run: { try await run($0) })
 
-    private static let intervalLimits: ClosedRange<Duration> = .milliseconds(100) ... .seconds(3_600)
-
     @MainThread
     private static func run(_ arguments: Arguments) async throws -> Int32 {
         let asJSON = arguments.has("json")
-        let interval = try arguments.time("interval", intervalLimits)
-        guard arguments.has("watch") || interval == nil else { throw UsageError("--interval is for --watch") }
         let prefix = arguments.bytes("prefix")
         let named = arguments.operands.map { Resource(bytes: $0) }
         guard prefix != nil || !named.isEmpty else { throw UsageError("name a resource, or give --prefix TEXT") }
         guard prefix == nil || named.isEmpty else { throw UsageError("give either resources or --prefix") }
         let maximumAge = try arguments.time("max-age")
-        guard maximumAge == nil || prefix == nil && !arguments.has("watch") else {
-            throw UsageError("--max-age needs the names of jobs, and cannot be combined with --prefix or --watch")
+        guard maximumAge == nil || prefix == nil else {
+            throw UsageError("--max-age needs the names of jobs, and cannot be combined with --prefix")
         }
         return try await ReadOnlyClient.using(arguments) { readOnlyClient in
-            func readView() async throws -> View {
-                guard let prefix else { return try await view(of: named, by: readOnlyClient.redlock) }
-                return try await search(prefix, using: readOnlyClient)
-            }
-            guard arguments.has("watch") else {
-                let view = try await readView()
-                guard let maximumAge else { return print(view, asJSON: asJSON) }
-                let code = checkSuccesses(in: view, within: maximumAge)
-                // cron mails any output, so an alert is silent while all is well.
-                if code != 0 || asJSON || Console.outputIsScreen { _ = print(view, asJSON: asJSON) }
-                return code
-            }
-            try await watch(readOnlyClient.redlock, every: interval ?? .seconds(1), asJSON: asJSON, readView)
-            return 0
+            if let prefix { return print(try await search(prefix, using: readOnlyClient), asJSON: asJSON) }
+            let view = try await view(of: named, by: readOnlyClient.redlock)
+            guard let maximumAge else { return print(view, asJSON: asJSON) }
+            let code = checkSuccesses(in: view, within: maximumAge)
+            // cron mails any output, so an alert is silent while all is well.
+            if code != 0 || asJSON || Console.outputIsScreen { _ = print(view, asJSON: asJSON) }
+            return code
         }
     }
 
@@ -134,37 +121,6 @@ enum StatusCommand {
         for line in view.remarks { Console.complain("redlock status: \(line)") }
         return view.isCertain ? view.statuses.map(\.exitCode).max() ?? ExitCode.free : ExitCode.unavailable
     }
-
-    /// Repeats the report until a signal ends the program or nobody can read the output. It holds no lock, so it can wait for its
-    /// reader.
-    @MainThread
-    private static func watch(
-        _ redlock: Redlock, every interval: Duration, asJSON: Bool, _ readView: () async throws -> View
-    ) async throws {
-        var last = View(statuses: [])
-        while Console.isOutputRead {
-            let next = ContinuousClock.now + interval
-            let view = try await readView()
-            if Console.outputIsScreen, !asJSON {
-                let lines = ["\(Timestamp.now)  every \(interval.argument), Ctrl-C ends", "", view.text] + view.remarks
-                Console.redraw(lines.joined(separator: "\n"))
-            } else {
-                // Locks that a search no longer finds are shown once more.
-                let present = Set(view.statuses.map(\.resource))
-                let gone = try await redlock.statuses(
-                    of: last.statuses.map(\.resource).filter { !present.contains($0) })
-                let known = Set(last.statuses.map(\.fingerprint))
-                for status in view.statuses + gone where asJSON || !known.contains(status.fingerprint) {
-                    Console.say(asJSON ? view.json(status) : "\(Timestamp.now) \(status)")
-                }
-                for line in view.remarks where !last.remarks.contains(line) {
-                    Console.complain("redlock status: \(line)")
-                }
-            }
-            last = view
-            await MainThread.sleepWhileOutputIsRead(until: next)
-        }
-    }
 }
 
 extension LockStatus {
@@ -175,12 +131,5 @@ extension LockStatus {
         case .split, .reserved: ExitCode.split
         default: ExitCode.unavailable
         }
-    }
-
-    /// What `--watch` compares: everything but the time.
-    fileprivate var fingerprint: String {
-        let owners = shownOwners.map(\.id).sorted()
-        return
-            "\(resource) \(state.rawValue) \(kind.rawValue) \(owners) \(keys) \(answers) \(hasWaitingWriter) \(waiters)"
     }
 }

@@ -48,12 +48,6 @@ package enum Console {
     /// Whether standard output is a terminal with cursor control.
     package static let outputIsScreen = isatty(STDOUT_FILENO) == 1 && variable("TERM") != "dumb"
 
-    /// Replaces the content of the terminal line by line, so that it does not flicker.
-    package static func redraw(_ text: String) {
-        let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map { shown(String($0)) }
-        writeRaw("\u{1b}[H" + lines.joined(separator: "\u{1b}[K\n") + "\u{1b}[K\n\u{1b}[J", to: .output)
-    }
-
     /// Lets blocked signals end the program while it waits for a reader of its output.
     ///
     /// This has no effect on queued output.
@@ -81,48 +75,37 @@ extension Console {
     /// How long ``flush()`` waits for queued output, in nanoseconds.
     private static let flushLimit: Int64 = 2_000_000_000
 
-    private static let queues = Locked<[Stream: OutputQueue]>([:])
+    private static let errorQueue = Locked<OutputQueue?>(nil)
 
-    /// Makes printing on this stream non-blocking. A thread writes the lines, and lines beyond `OutputQueue.limitBytes`
+    /// Makes printing on standard error non-blocking. A thread writes the lines, and lines beyond `OutputQueue.limitBytes`
     /// are dropped.
     ///
     /// - Parameter droppedLine: Returns the line that says how many lines were dropped.
     /// - Throws: ``ThreadError`` if the system refuses a thread.
-    package static func queue(
-        _ stream: Stream, droppedLine: @escaping @Sendable (Int) -> String
-    ) throws(ThreadError) {
-        let queue = try OutputQueue(to: stream.descriptor, droppedLine: droppedLine)
-        queues.withLock { $0[stream] = queue }
+    package static func queueErrors(droppedLine: @escaping @Sendable (Int) -> String) throws(ThreadError) {
+        let queue = try OutputQueue(to: STDERR_FILENO, droppedLine: droppedLine)
+        errorQueue.withLock { $0 = queue }
     }
 
     /// Waits until queued output is written, at most 2 s. Call it before the program ends.
     package static func flush() {
-        for queue in queues.withLock({ Array($0.values) }) { queue.flush(atMost: flushLimit) }
+        errorQueue.withLock { $0 }?.flush(atMost: flushLimit)
     }
 
     /// The `errno` of the first failed write to standard output; nil if none failed. A reader that left is no failure.
-    package static var writeFailure: Int32? { if case .failed(let number) = outputProblem { number } else { nil } }
-
-    /// Whether standard output still reaches somebody: no write has failed, and its reader has not left.
-    package static var isOutputRead: Bool {
-        guard outputProblem == nil else { return false }
-        var entry = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
-        return unsafe poll(&entry, 1, 0) < 1 || entry.revents & Int16(POLLERR | POLLHUP) == 0
+    package static var writeFailure: Int32? {
+        if case .failed(let number) = outputProblem.withLock({ $0 }) { number } else { nil }
     }
 
-    private static var outputProblem: WriteProblem? {
-        directProblem.withLock { $0 } ?? queues.withLock { $0[.output] }?.problem
-    }
-
-    /// The first problem of a write to standard output that was not queued.
-    private static let directProblem = Locked<WriteProblem?>(nil)
+    /// The first problem of a write to standard output.
+    private static let outputProblem = Locked<WriteProblem?>(nil)
 
     private static func write(_ text: String, to stream: Stream, isLast: Bool = false) {
         writeRaw(shown(text), to: stream, isLast: isLast)
     }
 
     private static func writeRaw(_ text: String, to stream: Stream, isLast: Bool = false) {
-        if let queue = queues.withLock({ $0[stream] }) {
+        if stream == .errors, let queue = errorQueue.withLock({ $0 }) {
             queue.add(text, isLast: isLast)
             return
         }
@@ -130,7 +113,7 @@ extension Console {
         if var signals = interrupting.withLock({ $0 }) { unsafe pthread_sigmask(SIG_UNBLOCK, &signals, &before) }
         let problem = writeBlocking([UInt8](text.utf8), to: stream.descriptor)
         if interrupting.withLock({ $0 != nil }) { unsafe pthread_sigmask(SIG_SETMASK, &before, nil) }
-        if stream == .output { directProblem.withLock { $0 = $0 ?? problem } }
+        if stream == .output { outputProblem.withLock { $0 = $0 ?? problem } }
     }
 }
 

@@ -59,16 +59,6 @@ struct OutputTests {
         #expect(status == .exited(word == "no-such-thing" ? 64 : 0))
     }
 
-    @Test("doctor --watch ends, without a crash, when the reader of standard output leaves")
-    func watchWithoutReader() async throws {
-        let cluster = try await startCluster(nodes: 1)
-        let outcome = try await Programs.run([
-            "bash", "-c", #""$0" doctor --node "$1" --watch --interval 100ms | head -n 1; echo "${PIPESTATUS[0]}""#,
-            Programs.redlock, cluster.urls[0],
-        ])
-        #expect(outcome.lines.last == "0", "\(outcome.lines)")
-    }
-
     @Test(
         "A signal during a write gives the same exit code as at any other time",
         arguments: ["help", "no-such-thing"], [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGALRM])
@@ -111,19 +101,9 @@ struct OutputTests {
         return program
     }
 
-    @Test("--watch ends if its reader shuts the socket down", arguments: [["doctor"], ["status", "r"]])
-    func readerShutsDown(_ words: [String]) async throws {
-        let (end, reader) = try socketPair()
-        defer { for descriptor in [end, reader] { close(descriptor) } }
-        shutdown(reader, Int32(SHUT_RD))
-        let program = try ChildProcess(
-            ["timeout", "30", Programs.redlock] + words + ["--watch", "--node", "redis://127.0.0.1:1"], output: end)
-        #expect(await onOwnThread { program.wait() } == .exited(0))
-    }
-
     @Test(
         "A failed write to standard output is an error",
-        arguments: ["help", "doctor", "doctor --watch --interval 1h", "status r", "status --watch --interval 1h r"])
+        arguments: ["help", "doctor", "status r"])
     func fullDisk(_ words: String) async throws {
         let outcome = try await Programs.run([
             "sh", "-c", #"REDLOCK_NODES=redis://127.0.0.1:1 timeout 30 "$0" \#(words) >/dev/full"#, Programs.redlock,

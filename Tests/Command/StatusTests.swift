@@ -92,43 +92,11 @@ struct StatusTests {
         #expect(none.status == .exited(1) && none.lines == ["no lock with this prefix is held"])
     }
 
-    @Test("status --watch prints a line for each change")
-    func watch() async throws {
-        let cluster = try await startCluster(nodes: 1)
-        let program = try Conversation(
-            CLI.words([
-                "status", "--watch", "--interval", "100ms", "--node", cluster.urls[0],
-                "r",
-            ]))
-        #expect(await program.readLine()?.hasSuffix(" 'r' is free") == true)
-        cluster.nodes[0].command("SET", "r", "somebody", "PX", "600000")
-        #expect(await program.readLine()?.contains(" 'r' is held by another program (value: somebody)") == true)
-        cluster.nodes[0].command("DEL", "r")
-        #expect(await program.readLine()?.hasSuffix(" 'r' is free") == true)
-        program.process.signal(2)
-        #expect(await program.finish().status == .exited(130))
-    }
-
-    @Test("status --watch --prefix reports a deleted lock as free")
-    func watchPrefix() async throws {
-        let cluster = try await startCluster(nodes: 1)
-        cluster.nodes[0].command("SET", "r1", "somebody", "PX", "600000")
-        let program = try cluster.start("exec $R status $LOOK --watch --interval 100ms --prefix r")
-        await program.skip(to: "'r1' is held")
-        cluster.nodes[0].command("SET", "r2", "somebody", "PX", "600000")
-        #expect(await program.readLine()?.contains(" 'r2' is held") == true)
-        cluster.nodes[0].command("DEL", "r1")
-        #expect(await program.readLine()?.hasSuffix(" 'r1' is free") == true)
-        program.process.signal(2)
-        #expect(await program.finish().status == .exited(130))
-    }
-
     @Test(
         "redlock status exits with 64 and a clear message for invalid arguments",
         arguments: [
             ([], "name a resource, or give --prefix TEXT"),
             (["r", "--prefix", "x"], "give either resources or --prefix"),
-            (["r", "--interval", "1s"], "--interval is for --watch"),
             ([String(repeating: "x", count: 1_025)], "the resource name has 1025 bytes"),
             ([""], "the resource name is empty"),
         ])
@@ -168,14 +136,6 @@ struct StatusTests {
         try await cluster.expect("$R status $LOOK --prefix ''", exits: 1)
         cluster.onAll("SET", "a[1]:fencing", token)
         try await cluster.expect("$R status $LOOK --prefix 'a[1]'")
-        let watch = try cluster.start("exec \(status) --watch --interval 100ms")
-        for key in ["ka", "kb"] {
-            cluster.onAll("SET", key, token)
-            await watch.skip(to: "'\(key)' is held")
-            cluster.onAll("DEL", key)
-            await watch.skip(to: "'\(key)' is free")
-        }
-        watch.process.signal(SIGKILL)
         cluster.onAll("EVAL", "for i=1000,3500 do redis.call('set','k'..i,ARGV[1]) end", "0", token)
         let lines = try await cluster.expect(status, saying: "k1000 ", "k1999 ", "truncated")
         #expect(lines.count == 1_002)

@@ -96,36 +96,6 @@ package struct Diagnosis: Sendable {
     }
 }
 
-// MARK: - What has changed
-
-extension Diagnosis {
-    /// The changes since an earlier diagnosis, one per line; without an earlier one, all findings. A change of
-    /// numbers alone is no change. If a node can no longer be asked, its earlier findings are not reported as over,
-    /// because nothing is known about them.
-    package func changes(since earlier: Diagnosis?) -> [String] {
-        func key(_ finding: Finding) -> String { "\(finding.code) \(finding.nodes)" }
-        let before = earlier?.findings ?? []
-        let known = Set(before.map(key))
-        let present = Set(findings.map(key))
-        let answeringNow = Set(reports.filter { $0.server != nil }.map(\.node))
-        let answeringBefore = Set((earlier?.reports ?? []).filter { $0.server != nil }.map(\.node))
-        let unknown = answeringBefore.subtracting(answeringNow)
-        let over = before.filter {
-            $0.severity != .note && !present.contains(key($0)) && unknown.isDisjoint(with: $0.nodes)
-        }.map { "resolved: \($0.line)" }
-        let new = findings.filter { $0.severity != .note && !known.contains(key($0)) }.map {
-            "\($0.severity): \($0.line)"
-        }
-        let changed = earlier.map { $0.verdict != verdict || $0.voting != voting } ?? true
-        return over + new + (changed ? ["\(verdict.text): \(summary)"] : [])
-    }
-}
-
-extension Finding {
-    /// The finding in one line: the nodes, and what was seen.
-    package var line: String { nodes.isEmpty ? seen : "\(nodes.enumeration): \(seen)" }
-}
-
 extension Diagnosis.Verdict {
     package var text: String { self == .noQuorum ? "no quorum" : rawValue }
 }

@@ -3,7 +3,7 @@ package import RedlockIO
 internal import RedlockPlatform
 package import RedlockRedis
 
-/// Examines all nodes at the same time, each on a thread of its own. It can be run repeatedly.
+/// Examines all nodes at the same time, each on a thread of its own.
 package final class Examination: Sendable {
     private typealias Outcome = Result<ServerReport, ProbeFailure>
 
@@ -18,9 +18,6 @@ package final class Examination: Sendable {
     private let resources: [[UInt8]]
     private let timeout: Nanoseconds
     private let makeLinks: LinkMaker
-    /// The nodes that are being asked. A name lookup cannot be aborted. While one is running, no second one is
-    /// started.
-    private let busy = Locked<Set<Int>>([])
 
     /// - Parameters:
     ///   - tls: Settings for `rediss://` nodes, where their URLs have none.
@@ -96,21 +93,18 @@ package final class Examination: Sendable {
     private func runBlocking(_ parameters: Parameters) -> Result<[Outcome], ThreadError> {
         let answers = Monitor([Int: Outcome]())
         let deadline = BootClock.nanoseconds + timeout.count
-        let asked = addresses.indices.filter { index in busy.withLock { $0.insert(index).inserted } }
-        for index in asked {
+        for index in addresses.indices {
             do throws(ThreadError) {
                 try startThread { [self, address = addresses[index]] in
                     let outcome = ask(address, parameters: parameters, until: deadline)
-                    busy.withLock { _ = $0.remove(index) }
                     answers.update { $0[index] = outcome }
                 }
             } catch {
-                busy.withLock { _ = $0.remove(index) }
                 return .failure(error)
             }
         }
         let limit = timeout.count + Self.slackMilliseconds * 1_000_000
-        _ = answers.wait(atMost: limit) { $0.count == asked.count ? () : nil }
+        _ = answers.wait(atMost: limit) { $0.count == addresses.count ? () : nil }
         return .success(
             answers.update { answers in addresses.indices.map { answers[$0] ?? .failure(.lookUpTimedOut) } })
     }

@@ -155,28 +155,4 @@ struct DiagnosisTests {
         // With a single node there is no majority to compare with.
         #expect(Self.diagnose(1) { $1.clockOffset = 3_000_000 }.findings.map(\.code) == [.clockOff, .noSpare])
     }
-
-    @Test("Changes list new and resolved findings, but not findings in which only numbers changed")
-    func news() {
-        let well = Self.diagnose(5)
-        #expect(well.changes(since: nil) == ["fine: \(well.summary)"])
-        #expect(well.changes(since: well) == [])
-        let ill = Self.diagnose(5, down: 1)
-        #expect(ill.changes(since: well) == ["problem: node0: it refuses the connection", "warnings: \(ill.summary)"])
-        #expect(well.changes(since: ill) == ["resolved: node0: it refuses the connection", "fine: \(well.summary)"])
-        // If a node goes down, its earlier findings do not count as resolved.
-        let forgetful = Self.diagnose(5) { $1.stats["evicted_keys"] = $0 == 0 ? "1" : "0" }
-        #expect(
-            ill.changes(since: forgetful) == ["problem: node0: it refuses the connection", "warnings: \(ill.summary)"])
-        #expect(
-            well.changes(since: forgetful) == [
-                "resolved: node0: it has evicted a key since the start, because memory was full",
-                "fine: \(well.summary)",
-            ])
-        let nearlyFull = [2_000_000, 1_950_000].map { used in
-            Self.diagnose(3) { $1.memory = ["maxmemory": "2000000", "used_memory": "\(used)"] }
-        }
-        #expect(nearlyFull[0].findings != nearlyFull[1].findings)
-        #expect(nearlyFull[1].changes(since: nearlyFull[0]) == [])
-    }
 }

@@ -388,47 +388,11 @@ extension DoctorTests {
             ([], "no nodes"), (["--node", "http://a"], "unknown scheme"),
             (["--node", "redis://a", "b"], "unexpected argument 'b'"),
             (["--node", "redis://a", "--node", "redis://a"], "twice"), (["--timeout", "0s"], "--timeout"),
-            (["--node", "redis://a", "--interval", "1s"], "--interval is for --watch"),
-            (["--watch", "--interval", "1ms"], "--interval"), (["--quarantine", "long"], "off, or a time"),
+            (["--quarantine", "long"], "off, or a time"),
         ])
     func usage(_ arguments: [String], _ words: String) async throws {
         let outcome = try await CLI.run(["doctor"] + arguments)
         #expect(outcome.status == .exited(64))
         #expect(outcome.lines.joined().contains(words), "\(outcome.lines)")
-    }
-
-    @Test("doctor --watch prints one line for each change, until a signal ends it")
-    func watch() async throws {
-        let cluster = try await startCluster(nodes: 3)
-        let program = try Conversation(
-            CLI.words(["doctor", "--watch", "--interval", "100ms"], on: cluster.urls))
-        let place = "127.0.0.1:\(cluster.nodes[0].port)"
-        #expect(await program.readLine()?.hasSuffix("Z fine: 3 nodes, quorum 2: tolerates 1 failure") == true)
-        cluster.nodes[0].kill()
-        // If it is caught while it shuts down, other findings may come first.
-        var lines: [String] = []
-        while let line = await program.readLine() {
-            lines.append(line)
-            if line.hasSuffix("problem: \(place): it refuses the connection") { break }
-        }
-        #expect(lines.contains { $0.contains("it refuses") }, "\(lines)")
-        program.process.signal(SIGINT)
-        let outcome = await program.finish()
-        #expect(outcome.status == .exited(130))
-        #expect((lines + outcome.lines).count < 10, "only changes are printed")
-    }
-
-    @Test("On a terminal doctor --watch redraws its output in place")
-    func screen() async throws {
-        let cluster = try await startCluster(nodes: 1)
-        let command = "\(Programs.redlock) doctor --watch --interval 100ms --node \(cluster.urls[0])"
-        let program = try Conversation(["env", "TERM=xterm", "script", "-qfec", command, "/dev/null"])
-        var tables = 0
-        while tables < 2, let line = await program.readLine() {
-            if line.contains("\u{1b}[H") { tables += 1 }
-        }
-        #expect(tables == 2)
-        program.process.signal(SIGTERM)
-        _ = await program.finish()
     }
 }
