@@ -15,7 +15,6 @@ struct DoctorArguments: Sendable {
 
     static let declared: [Option] =
         [
-            .init("resource", value: .bytes("NAME"), help: "check the lock NAME and its counter; repeatable"),
             Option("ttl", value: .text("TIME"), help: "the TTL that has to survive a failover (30s)").orVariable(
                 "REDLOCK_TTL"),
             .init("timeout", value: .text("TIME"), help: "time limit for all nodes together (10s; SQL 20s)"),
@@ -42,23 +41,14 @@ struct DoctorArguments: Sendable {
         // The key belongs to no client, so the trials change nothing.
         let key = Resource(bytes: (prefix ?? []) + "redlock-doctor-\(UInt32.random(in: 0 ... .max))".utf8)
         expected.key = key.description
-        let resources = arguments.allBytes("resource").map { Resource(bytes: (prefix ?? []) + $0) }
-        if let bad = resources.first(where: { !(1...Limits.resourceBytes).contains($0.bytes.count) }) {
-            throw UsageError("--resource has \(bad.bytes.count) bytes; it must have 1 to \(Limits.resourceBytes)")
-        }
-        expected.resources = resources.map(\.bytes)
         self.expected = expected
         asJSON = arguments.has("json")
         let urls = try NodeOptions.urls(arguments)
         let tls = try NodeOptions.tls(arguments)
-        var keySpaces = try NodeOptions.keySpaces(arguments)
-        let named = Set(resources.map { Partition(ofKey: $0.bytes, count: keySpaces.count) })
-        guard named.count <= 1 else { throw UsageError("the resources are in several partitions; check one at a time") }
-        if let partition = named.first { keySpaces = [keySpaces[partition.index]] }
+        let keySpaces = try NodeOptions.keySpaces(arguments)
         do {
             examination = try Examination(
-                urls, tls: tls.settings, key: key.bytes, keySpaces: keySpaces, resources: resources.map(\.bytes),
-                timeout: expected.timeout,
+                urls, tls: tls.settings, key: key.bytes, keySpaces: keySpaces, timeout: expected.timeout,
                 makeLinks: {
                     StoreLinks.make(to: $0, loop: $1, identity: .anonymous, isReadOnlyClient: true)
                 })

@@ -113,7 +113,9 @@ extension CounterRemoval.Report {
     fileprivate func summary(isDry: Bool) -> String {
         var text = "\(counters) counters, \(deleted) \(isDry ? "would be deleted" : "deleted")"
         if lowWaterMark > 0 { text += ", low-water mark \(lowWaterMark)" }
-        if implausible > 0 { text += ", \(implausible) above 2^52 (redlock doctor --resource NAME finds bad ones)" }
+        if implausible > 0 {
+            text += ", \(implausible) above 2^52 (see docs/operations/maintenance.md#correcting-a-fencing-counter)"
+        }
         if others > 0 { text += ", \(others) keys kept because they hold no number" }
         return text
     }

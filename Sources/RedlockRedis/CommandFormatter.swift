@@ -164,7 +164,7 @@ package struct CommandFormatter {
     }
 
     /// The commands that ask ``Question/key``.
-    package static func questions(about key: [UInt8]) -> [[[UInt8]]] {
+    private static func questions(about key: [UInt8]) -> [[[UInt8]]] {
         [
             ["GET"].words + [key], ["PTTL"].words + [key], ["GET"].words + [Command.counterKey(of: key)],
             ["EVAL", Script.report.source, "3"].words + [key] + Command.SideKey.allCases.map { $0.beside(key) },

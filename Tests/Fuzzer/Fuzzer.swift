@@ -62,20 +62,17 @@ private func readKeys(_ replies: [Reply]) {
 }
 
 private func examine(_ replies: [Reply]) {
-    var answers = NodeAnswers(
+    let answers = NodeAnswers(
         answeredAt: Instant(nanoseconds: 2), facts: Array(replies[..<7]),
         info: Array(replies[15..<18]), permissions: Permission.all.map { _ in replies[7] },
         clock: [
             .init(sentAt: 1_796_094_000_000_000, roundTrip: .milliseconds(1), answer: Answer([replies[8]], to: .clock))
         ])
-    (answers.counters, answers.locks) = (Array(replies[8..<10]), Array(replies[10..<15]))
-    var expected = Expectations()
-    expected.resources = [[1]]
     var parameters = Parameters(nodes: 2)
     parameters.quarantines = true
     let server = ServerReport(answers, parameters: parameters)
     let reports = ["a", "b"].map { NodeReport(node: $0, host: $0, outcome: .success(server)) }
-    for finding in Diagnosis(reports, expected).findings { show(finding.seen) }
+    for finding in Diagnosis(reports, Expectations()).findings { show(finding.seen) }
 }
 
 private func readWire(_ bytes: [UInt8]) {

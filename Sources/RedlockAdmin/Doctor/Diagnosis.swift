@@ -48,8 +48,6 @@ package struct Diagnosis: Sendable {
                 nodes: list.count, voting: list.intersection(votingNodes).count, quorum: Rules.quorum(of: list.count),
                 of: name)
         }
-        findings += SetFindings.locks(reports, expected: expected, lists: lists)
-        findings += SetFindings.counters(reports, expected: expected, lists: self.lists)
         findings += SetFindings.evenNumber(self.lists.last!.count)
         findings += SetFindings.sameHost(reports, quorum: needed)
     }

@@ -15,19 +15,16 @@ package final class Examination: Sendable {
     package let lists: [NodeSet]
     private let key: [UInt8]
     private let keySpaces: [KeySpace]
-    private let resources: [[UInt8]]
     private let timeout: Nanoseconds
     private let makeLinks: LinkMaker
 
     /// - Parameters:
     ///   - tls: Settings for `rediss://` nodes, where their URLs have none.
     ///   - key: A key that no client uses, for the trials of the permissions.
-    ///   - resources: Keys of locks that are read, with their fencing counters.
     ///   - makeLinks: Makes the links to nodes of other stores than Redis.
     ///   - timeout: How long each node may take for all of its answers. All nodes are asked at the same time.
     package init(
         _ urls: [String], tls: TLSSettings = TLSSettings(), key: [UInt8], keySpaces: [KeySpace] = [KeySpace()],
-        resources: [[UInt8]] = [],
         timeout: Nanoseconds, makeLinks: @escaping LinkMaker
     ) throws(NodeAddress.ParseError) {
         let nodes = try NodeLists(urls, tls: tls)
@@ -35,7 +32,6 @@ package final class Examination: Sendable {
         lists = nodes.lists
         self.key = key
         self.keySpaces = keySpaces
-        self.resources = resources
         self.timeout = timeout
         self.makeLinks = makeLinks
     }
@@ -83,8 +79,7 @@ package final class Examination: Sendable {
             }
             return .success(
                 try Probe.ask(
-                    node: address, key: key, keySpaces: keySpaces, resources: resources, parameters: parameters,
-                    until: deadline))
+                    node: address, key: key, keySpaces: keySpaces, parameters: parameters, until: deadline))
         } catch {
             return .failure(error)
         }

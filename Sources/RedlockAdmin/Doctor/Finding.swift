@@ -40,10 +40,6 @@ package struct Finding: Hashable, Sendable {
         case storeRemark
         // The access of other clients.
         case passwordNotNeeded, noPassword
-        // The fencing counters of the named resources.
-        case badNumber, badLowWaterMark, numberDenied
-        // The keys of the named resources.
-        case lockHeld, lockSplit, lockNeverEnds
         // The set of nodes.
         case noQuorum, noSpare, sameServer, sameHost, evenNumber, ownClockOff
     }
@@ -87,9 +83,6 @@ package struct Expectations: Sendable {
     package var key = ""
     /// Whether the clients' prefix was given. If so, the key starts with it.
     package var knowsPrefix = false
-
-    /// The keys of the resources whose locks and fencing counters are checked.
-    package var resources: [[UInt8]] = []
 
     /// The largest offset of a wall clock that NTP keeps.
     package static let clockOffset = Nanoseconds.milliseconds(100)

@@ -55,10 +55,6 @@ package struct NodeAnswers: Sendable {
     /// The answers to the trials of ``Permission/all``.
     package var permissions: [Reply]
     package var clock: [ClockSample]
-    /// The fencing counters of the named resources, and the low-water mark; empty if no resource was named.
-    package var counters: [Reply] = []
-    /// The answers to ``Question/key`` for each named resource.
-    package var locks: [Reply] = []
     /// Nil for a connection without TLS.
     package var tls: TLSPeer?
     /// The answer to ``plainPortQuestion``; nil for a connection without TLS.

@@ -138,12 +138,6 @@ package struct ServerReport: Sendable {
     package var hasRecord = false
     /// The remaining time of the quarantine.
     package var quarantineLeft = Nanoseconds.zero
-    /// The fencing counters of the named resources, in their order.
-    package var counters: [StoredCounter] = []
-    /// The low-water mark, which replaces missing counters; nil if no resource was named.
-    package var lowWaterMark: StoredCounter?
-    /// The keys of the named resources, in their order; nil for a key that the node does not show.
-    package var locks: [KeyReport?] = []
     /// Nil for a connection without TLS.
     package var security: Security?
     /// What clients cannot see of this server, and why.

@@ -14,11 +14,11 @@ enum Probe {
 
     /// Asks the primary of a node. Of several partitions, it returns the answers of one in quarantine, or else of the first.
     static func ask(
-        node: NodeAddress, key: [UInt8], keySpaces: [KeySpace], resources: [[UInt8]], parameters: Parameters,
+        node: NodeAddress, key: [UInt8], keySpaces: [KeySpace], parameters: Parameters,
         until deadline: Int64
     ) throws(ProbeFailure) -> ServerReport {
         if node.topology == .single {
-            let answers = try ask(node, key: key, keys: keySpaces[0], resources: resources, until: deadline)
+            let answers = try ask(node, key: key, keys: keySpaces[0], until: deadline)
             guard answers.facts.contains(where: \.showsCluster) else {
                 return ServerReport(answers, parameters: parameters)
             }
@@ -28,8 +28,7 @@ enum Probe {
         for location in locations {
             let tag = location.keys.tag
             let answers = try ask(
-                location.server, key: tag + key, keys: location.keys, resources: resources.map { tag + $0 },
-                until: deadline)
+                location.server, key: tag + key, keys: location.keys, until: deadline)
             reports.append(ServerReport(answers, parameters: parameters))
         }
         var report = reports.first { $0.quarantine != nil } ?? reports[0]
@@ -40,15 +39,14 @@ enum Probe {
 
     /// - Parameters:
     ///   - key: A key that no client uses, for the trials of the permissions.
-    ///   - resources: Keys of locks that are read, with their fencing counters.
     ///   - deadline: A time on ``BootClock``. It limits everything except the name lookup.
     private static func ask(
-        _ address: NodeAddress, key: [UInt8], keys: KeySpace, resources: [[UInt8]], until deadline: Int64
+        _ address: NodeAddress, key: [UInt8], keys: KeySpace, until deadline: Int64
     ) throws(ProbeFailure) -> NodeAnswers {
         // A plain Redis server never answers a TLS handshake. So keep some time to try a plain connection.
         let reserve = address.tls == nil ? 0 : min(detectionLimit, (deadline - BootClock.nanoseconds) / 5)
         do throws(ProbeFailure) {
-            return try askAll(address, key: key, keys: keys, resources: resources, until: deadline - reserve)
+            return try askAll(address, key: key, keys: keys, until: deadline - reserve)
         } catch {
             if isUnexpectedEnd(error), speaksTLS(address, until: deadline) { throw .speaksTLS }
             if error == .connection(.answerTimedOut), address.tls != nil, address.speaksPlainRedis(until: deadline) {
@@ -71,7 +69,7 @@ enum Probe {
     }
 
     private static func askAll(
-        _ address: NodeAddress, key: [UInt8], keys: KeySpace, resources: [[UInt8]], until deadline: Int64
+        _ address: NodeAddress, key: [UInt8], keys: KeySpace, until deadline: Int64
     ) throws(ProbeFailure) -> NodeAnswers {
         var connection = try connect(address, until: deadline)
         try signIn(address, connection: &connection)
@@ -91,18 +89,11 @@ enum Probe {
             let reply = try ask([["TIME"]], connection: &connection)[0]
             samples.append(.init(sentAt: wall, roundTrip: now - sentAt, answer: Answer([reply], to: .clock)))
         }
-        let counterKeys = resources.map { Command.counterKey(of: $0) } + [keys.lowWaterMark]
-        let counters =
-            resources.isEmpty ? [] : try ask(counterKeys.map { ["GET"].words + [$0] }, connection: &connection)
-        let questions = resources.flatMap(CommandFormatter.questions)
-        let locks = questions.isEmpty ? [] : try ask(questions, connection: &connection)
         let permissions = try ask(Permission.all.map { $0.trial(on: key) }, connection: &connection)
         var answers = NodeAnswers(
             answeredAt: answeredAt, facts: facts, info: info, permissions: permissions, clock: samples,
             hasPassword: address.password != nil,
             stranger: address.password == nil ? nil : askAsStranger(address, key: key, until: deadline))
-        answers.counters = counters
-        answers.locks = locks
         answers.tls = connection.tls
         if answers.tls != nil {
             answers.plainPort = try ask([NodeAnswers.plainPortQuestion], connection: &connection)[0]

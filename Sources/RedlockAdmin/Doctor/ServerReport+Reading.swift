@@ -23,12 +23,6 @@ extension ServerReport {
         permissions = answers.permissions.map { PermissionVerdict($0) }
         refusal = Self.refusal(answers)
         access = Self.access(answers)
-        readCounters(answers.counters)
-        let count = Question.key.replies
-        locks = stride(from: 0, through: answers.locks.count - count, by: count).map { index in
-            let answer = Answer(Array(answers.locks[index..<index + count]), to: .key)
-            return if case .key(let report) = answer { report } else { nil }
-        }
         security = Security(answers)
         readHandshake(answers, parameters: parameters)
     }
@@ -47,12 +41,6 @@ extension ServerReport {
 
     /// A hundred years.
     private static let longestUptimeSeconds: Int64 = 3_153_600_000
-
-    private mutating func readCounters(_ replies: [Reply]) {
-        guard let last = replies.last else { return }
-        counters = replies.dropLast().map { StoredCounter($0) }
-        lowWaterMark = StoredCounter(last)
-    }
 
     private mutating func readHandshake(_ answers: NodeAnswers, parameters: Parameters) {
         do throws(NodeFactsReader.NotReady) {

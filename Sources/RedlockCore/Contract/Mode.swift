@@ -69,13 +69,4 @@ package enum Want: Hashable, Sendable, CustomStringConvertible {
 
     /// Nil unless it is a permit.
     package var permits: Int? { if case .permit(let count) = self { Int(count) } else { nil } }
-
-    /// A count of holders in words, for messages.
-    package func holders(_ count: Int) -> String {
-        switch self {
-        case .whole: "\(count) holders"
-        case .share: "\(count) readers"
-        case .permit(let permits): "\(count) of \(permits) permits"
-        }
-    }
 }

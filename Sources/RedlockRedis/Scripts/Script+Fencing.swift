@@ -23,7 +23,7 @@ extension Script {
                 end
                 local counter = tonumber(string.match(text, '^%d+$'))
                 if not counter or counter >= \(Limits.highestFencingToken) then
-                    local advice = '. Fix it: redlock doctor --resource'
+                    local advice = '; see docs/operations/maintenance.md#correcting-a-fencing-counter'
                     return {err = 'FENCING the key of ' .. name .. ' holds no whole number below \(Limits.highestFencingToken)' .. advice}
                 end
                 highest = math.max(highest, counter)

@@ -29,8 +29,6 @@ struct Answers {
     var hasPassword = true
     /// `ID` stands for the run ID.
     var record: String? = "ID 1 empty 0"
-    /// The answers to GET and PTTL of the key of the named resource.
-    var lock: [Reply] = []
     /// Nil for a connection without TLS.
     var tls: TLSPeer?
     var plainPort = "0"
@@ -71,7 +69,6 @@ struct Answers {
                     sentAt: sentAt, roundTrip: .microseconds(trip),
                     answer: Answer([refusals["+time"].map { .error($0) } ?? reply], to: .clock))
             }, hasPassword: hasPassword, stranger: stranger)
-        answers.locks = lock
         answers.tls = tls
         answers.plainPort = tls.map { _ in .list([.text("port"), .text(plainPort)]) }
         return answers

@@ -61,50 +61,6 @@ struct DiagnosisTests {
         #expect(none.findings.contains { $0.seen == "only 1 of 3 nodes of the old list can vote; a quorum is 2" })
     }
 
-    @Test("The doctor reports held, split and non-expiring locks, and suggests how to remove a lock")
-    func locks() {
-        var expected = Expectations()
-        expected.resources = [[UInt8]("r".utf8)]
-        func finding(_ keys: [(value: String, milliseconds: Int64)?]) -> Finding? {
-            let diagnosis = Self.diagnose(3, expected) { index, answers in
-                guard let key = keys[index] else { return answers.lock = [.null, .integer(-2), .null, .null] }
-                // The rows follow the value.
-                let parts = key.value.split(separator: "\n", maxSplits: 1).map { Reply.text(String($0)) }
-                answers.lock = [
-                    parts[0], .integer(key.milliseconds), .null, .list([.integer(0), parts.last!, .text("")]),
-                ]
-            }
-            return diagnosis.findings.first { [.lockHeld, .lockSplit, .lockNeverEnds].contains($0.code) }
-        }
-        func key(_ digit: String, _ milliseconds: Int64) -> (value: String, milliseconds: Int64) {
-            (String(repeating: digit, count: 40) + " host-\(digit) pid=1", milliseconds)
-        }
-        #expect(finding([nil, nil, nil]) == nil)
-        #expect(finding([key("a", 9_000), nil, nil]) == nil, "the next client gets it")
-        let held = finding([key("a", 9_000), key("a", 9_000), nil])
-        #expect(held?.code == .lockHeld && held?.severity == .note)
-        #expect(held?.seen == "'r' is held by host-a pid=1, for another 9 s unless it is renewed")
-        #expect(held?.change.contains("redlock break --owner aaaaaaaaaaaa 'r'") == true)
-        let split = finding([key("a", 9_000), key("b", 5_000), key("c", 7_000)])
-        #expect(split?.code == .lockSplit && split?.seen.contains("nobody can acquire it for 7 s") == true)
-        let endless = finding([key("a", -1), key("a", -1), key("a", -1)])
-        #expect(endless?.code == .lockNeverEnds && endless?.change.contains("redlock break") == true)
-        func rows(_ heading: String, _ digits: String) -> (value: String, milliseconds: Int64) {
-            let lines = digits.map { "\(String(repeating: $0, count: 40)) host-\($0)" }
-            return ("\(heading)\n\(lines.joined(separator: "\n"))", 9_000)
-        }
-        let readers = finding([rows("redlock:readers", "ab"), rows("redlock:readers", "ab"), nil])
-        #expect(readers?.code == .lockHeld)
-        #expect(
-            readers?.seen == "'r' is held by 2 readers, among them host-a, for another 9 s unless it is renewed")
-        #expect(readers?.change.contains("redlock break --owner aaaaaaaaaaaa 'r'") == true)
-        let permits = finding([rows("redlock:permits 4", "a"), rows("redlock:permits 4", "a"), nil])
-        #expect(permits?.seen.hasPrefix("'r' is held by host-a, for another 9 s") == true)
-        let foreign = finding([("other", -1), nil, nil])
-        #expect(foreign?.code == .lockNeverEnds && foreign?.nodes == ["node0"])
-        #expect(foreign?.change.contains("redis-cli DEL 'r'") == true)
-    }
-
     @Test("Two names of one server count as one vote")
     func sameServer() {
         let diagnosis = Self.diagnose(3) { $1.server["run_id"] = $0 < 2 ? "same" : "other" }

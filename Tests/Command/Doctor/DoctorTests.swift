@@ -152,17 +152,6 @@ struct DoctorTests {
         #expect(report.findings[1].seen.contains("OOM"))
     }
 
-    @Test(
-        "The doctor's command can be pasted, whatever the name of the lock is",
-        arguments: [#""-x'; id;  '""#, #"$'\xff\n\'\\'"#])
-    func pasted(name: String) async throws {
-        let cluster = try await startCluster(nodes: 1)
-        try await cluster.expect(
-            #"redlock() { $R $1 $LOOK "${@:2}"; }; $ACQUIRE --ttl 60s -- \#(name); "#
-                + #"eval "$(redlock doctor --resource=\#(name) | grep '^ *redlock break')""#,
-            saying: "deleted on 1 of 1")
-    }
-
     @Test("the doctor lists the ignored options, without their values")
     func ignoredOptions() async throws {
         let cluster = try await startCluster(nodes: 1)
@@ -171,7 +160,7 @@ struct DoctorTests {
         #expect(!lines.joined().contains("hidden"))
     }
 
-    @Test("redlock doctor finds bad fencing counters, and the documented commands correct them")
+    @Test("The documented commands find bad fencing counters, and correct them")
     func badCounters() async throws {
         let cluster = try await startCluster(nodes: 3)
         let (redlock, events) = try Redlock.observed(cluster.urls) { $0.fencing = true }
@@ -184,11 +173,6 @@ struct DoctorTests {
         }
         await lease.release()
         await redlock.shutdown()
-        let doctor =
-            CLI.words(["doctor", "--json", "--key-prefix", "lock:"], on: cluster.urls) + [
-                "--resource", "other", "--resource", "r",
-            ]
-        #expect(try await Programs.run(doctor).status == .exited(0))
         let page = TextFile.lines(of: "docs/operations/maintenance.md").joined(separator: "\n")
         let nodes = cluster.urls.map { "--node \($0)" }.joined(separator: " ")
         // The functions, the command for a number, and that for a low-water mark.
@@ -202,13 +186,11 @@ struct DoctorTests {
         func shell(_ command: String) async throws -> [String] {
             try await Programs.run(["bash", "-c", blocks[0] + command]).lines
         }
+        let suspects = "suspects \(cluster.nodes[1].port)"
+        #expect(try await shell(suspects) == [])
         for bad in ["9007199254740990", "4503599627370497", "word"] {
             cluster.nodes[1].command("SET", "{lock:r}:fencing", bad)
-            let found = try await Programs.run(doctor)
-            #expect(found.status == .exited(1))
-            let line = found.lines.first ?? ""
-            let node = "127.0.0.1:\(cluster.nodes[1].port)"
-            #expect(line.contains("\"code\":\"badNumber\",\"nodes\":[\"\(node)\"]"), "\(line)")
+            #expect(try await shell(suspects) == ["{lock:r}:fencing \(bad)"])
             #expect(try await shell(blocks[1]).last == "OK")
             #expect(
                 (token + 1...1 << 52).contains(
@@ -221,10 +203,9 @@ struct DoctorTests {
         #expect(cluster.values(of: "late")[1]?.hasSuffix("-was-77") == true)
 
         cluster.nodes[1].command("SET", "redlock:fencing-low-water-mark", "9007199254740990")
-        let lowWaterMark = try await Programs.run(doctor)
-        #expect(lowWaterMark.lines.first?.contains("\"code\":\"badLowWaterMark\"") == true, "\(lowWaterMark.lines)")
+        #expect(try await shell(suspects) == ["redlock:fencing-low-water-mark 9007199254740990"])
         #expect(try await shell(blocks[2]) == ["OK"])
-        #expect(try await Programs.run(doctor).status == .exited(0))
+        #expect(try await shell(suspects) == [])
     }
 }
 

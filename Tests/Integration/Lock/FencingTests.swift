@@ -92,8 +92,8 @@ struct FencingTests {
         let details = error?.votes.filter { $0.kind == .errorReply }.map(\.detail) ?? []
         #expect(
             details.contains(
-                "FENCING the key of the number holds no whole number below 6755399441055744. "
-                    + "Fix it: redlock doctor --resource"))
+                "FENCING the key of the number holds no whole number below 6755399441055744; "
+                    + "see docs/operations/maintenance.md#correcting-a-fencing-counter"))
         #expect(details.contains { $0.hasPrefix("FENCING the key of the number: WRONGTYPE") })
         await redlock.shutdown()
         #expect(!cluster.hasKey("r"))

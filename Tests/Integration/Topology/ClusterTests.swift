@@ -31,7 +31,7 @@ struct ClusterTests {
             $R status $LOOK --prefix held
             $R break $LOOK -y --owner ${ticket:9:8} held1; $R status $LOOK held1 || test $? = 1
             $R admin forget-counters --older-than 1h
-            $R doctor --timeout 60s --resource held3 || test $? = 1
+            $R doctor --timeout 60s || test $? = 1
             """, saying: "held3", "3 counters, 0 deleted", "a cluster of 3 shards", "keys begin with {redlock")
     }
 

@@ -182,8 +182,8 @@ struct FencingScriptTests {
         cluster.nodes[0].command("SET", "{k}:fencing", value)
         let error = Answer.failed(
             .other,
-            "FENCING the key of the number holds no whole number below 6755399441055744. "
-                + "Fix it: redlock doctor --resource")
+            "FENCING the key of the number holds no whole number below 6755399441055744; "
+                + "see docs/operations/maintenance.md#correcting-a-fencing-counter")
         #expect(acquire(cluster, 100) == error)
         #expect(cluster.nodes[0].command("EXISTS", "k") == .integer(0))
         cluster.nodes[0].command("SET", "k", "0000000000000000000000000000000100000000")
