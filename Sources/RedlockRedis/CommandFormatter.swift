@@ -171,10 +171,10 @@ package struct CommandFormatter {
         ]
     }
 
-    /// Formats a subscription to a key's channels, or the end of one: the channel of this process, and the one that all processes share.
+    /// Formats a subscription to this process's channel for a key, or the end of one.
     package mutating func format(subscription isWanted: Bool, to key: [UInt8]) -> [UInt8] {
-        let shared = Channel.name(of: key)
-        return format([isWanted ? "SUBSCRIBE" : "UNSUBSCRIBE"].words + [shared + " \(keys.ownChannel)".utf8, shared])
+        let channel = Channel.name(of: key) + " \(keys.ownChannel)".utf8
+        return format([isWanted ? "SUBSCRIBE" : "UNSUBSCRIBE"].words + [channel])
     }
 
     /// Formats any other command.

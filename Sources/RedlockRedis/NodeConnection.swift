@@ -31,7 +31,6 @@ final class NodeConnection {
     private let recordRead: [UInt8]?
     /// Whether it is for subscriptions.
     private let isListener: Bool
-    private var confirmedChannels = 0
     /// Nil once the connection takes commands.
     private var opening: Opening? = Opening()
     /// Always empty. Kept for its capacity.
@@ -192,12 +191,7 @@ extension NodeConnection {
                 } else if isListener {
                     // A refusal would last as long as the connection. The next connection subscribes again.
                     if let text = reply.transientError { throw ReplyReader.ProtocolError(description: text) }
-                    if reply.push == .subscribed { confirmedChannels += 1 }
-                    // Each subscription has two channels.
-                    guard let push = reply.push, push != .subscribed || confirmedChannels.isMultiple(of: 2) else {
-                        continue
-                    }
-                    pushes.append(keys.untagged(push))
+                    if let push = reply.push { pushes.append(keys.untagged(push)) }
                 } else {
                     try answerReader.read(reply, andAllOf: source, into: &answers)
                     if !answerReader.takesBatches { onFailedBatch() }

@@ -181,7 +181,6 @@ struct SignalTests {
         program.process.signal(SIGHUP)
         // The lock becomes free only after the signal.
         cluster.nodes[0].command("DEL", "r")
-        cluster.nodes[0].command("PUBLISH", "redlock:r", "")
         let outcome = await program.finish()
         #expect(outcome.status == .exited(0))
         #expect(outcome.lines.contains("it runs"))

@@ -51,7 +51,7 @@ package struct KeySpace: Hashable, Sendable {
 
     func untagged(_ push: Push) -> Push {
         guard case .message(let message, let key) = push else { return push }
-        let suffix = if case .turn = message { ownChannel.utf8.count + 1 } else { 0 }
+        let suffix = ownChannel.utf8.count + 1
         return .message(message, key: [UInt8](key.dropFirst(tag.count).dropLast(suffix)))
     }
 }

@@ -25,8 +25,7 @@ struct StartTests {
     /// Waits until the process was refused and waits for a release.
     private func awaitWait(_ cluster: LocalCluster) async throws {
         try await eventually("it waits for the lock") {
-            cluster.nodes[0].command("PUBSUB", "NUMSUB", "redlock:resource")
-                == .array([.string("redlock:resource"), .integer(1)])
+            cluster.nodes[0].subscribers(to: "resource") == 1
         }
     }
 

@@ -173,7 +173,7 @@ struct WaitQueueTests {
         let redlock = try Redlock.forTest(cluster.urls)
         node.command("SET", "r", "other", "PX", "600000")
         let waiter = Task { try await redlock.acquire("r", waitingUpTo: .seconds(600)) }
-        try await eventually("it listens") { node.command("PUBLISH", "redlock:r", "1") == .integer(1) }
+        try await eventually("it listens") { node.subscribers(to: "r") == 1 }
         // Only newer servers refuse it.
         cluster.onAll("CONFIG", "SET", "maxmemory", "1")
         node.command("CLIENT", "KILL", "TYPE", "pubsub")
@@ -181,7 +181,7 @@ struct WaitQueueTests {
             "\(node.command("INFO", "all") as Any)".contains(/cmdstat_subscribe:calls=2|errorstat_OOM/)
         }
         cluster.onAll("CONFIG", "SET", "maxmemory", "0")
-        try await eventually("it listens again") { node.command("PUBLISH", "redlock:r", "1") == .integer(1) }
+        try await eventually("it listens again") { node.subscribers(to: "r") == 1 }
         node.command("DEL", "r")
         try await waiter.value.release()
         await redlock.shutdown()

@@ -340,12 +340,7 @@ struct RedisNode: TestNode {
 
     func forgetScripts() { server.command("SCRIPT", "FLUSH") }
 
-    func subscribers(to key: String) -> Int? {
-        guard case .array(let answer) = server.command("PUBSUB", "NUMSUB", "redlock:\(key)"),
-            case .integer(let count)? = answer.last
-        else { return 0 }
-        return Int(count)
-    }
+    func subscribers(to key: String) -> Int? { server.subscribers(to: key) }
 
     func kill() { server.kill() }
     func start() async throws { try await onOwnThread { Result { try server.start() } }.get() }
@@ -415,5 +410,13 @@ func startServers<Server: Sendable>(
     try await withThrowingTaskGroup(of: Server.self) { group in
         for _ in 0..<count { group.addTask { try await start() } }
         return try await group.reduce(into: []) { $0.append($1) }
+    }
+}
+
+extension LocalNode {
+    /// How many clients wait for a notification about a key. Each has a channel of its own.
+    func subscribers(to key: String) -> Int {
+        guard case .array(let channels) = command("PUBSUB", "CHANNELS", "redlock:\(key) *") else { return 0 }
+        return channels.count
     }
 }

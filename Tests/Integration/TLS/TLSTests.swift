@@ -40,8 +40,7 @@ struct TLSTests {
         await others.wait { $0.kind == .retry }
         try await eventually("the second is subscribed") {
             scene.cluster.nodes.allSatisfy {
-                $0.command("PUBSUB", "NUMSUB", "redlock:resource")
-                    == .array([.string("redlock:resource"), .integer(1)])
+                $0.subscribers(to: "resource") == 1
             }
         }
         await lease.release()
