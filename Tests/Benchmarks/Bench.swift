@@ -61,7 +61,7 @@ struct Bench: Sendable {
                 try Task.checkCancellation()
                 let prefix = "round \(round) of \(options.rounds), \(benchCase.rawValue)"
                 switch benchCase {
-                case .oneNode, .oneNodePlain, .oneNodeDelay, .healthy, .hung, .delay, .inMemory:
+                case .oneNode, .oneNodePlain, .oneNodeDelay, .healthy, .hung, .inMemory:
                     for (callers, result) in try await measure(benchCase, prefix, baselineFirst: round % 2 == 1) {
                         loads[Load(benchCase: benchCase, callers: callers), default: []].append(result)
                     }
@@ -127,12 +127,11 @@ extension Bench {
         }
         let count = benchCase.hasOneNode ? 1 : site.urls.count
         let addresses = Array(site.addresses.prefix(count))
-        let delays: [BenchOptions.Case: Duration] = [.delay: .milliseconds(1), .oneNodeDelay: .microseconds(150)]
-        guard let delay = delays[benchCase] else {
+        guard benchCase == .oneNodeDelay else {
             return try await measure(
                 benchCase, addresses, Array(site.urls.prefix(count)), prefix, baselineFirst: baselineFirst)
         }
-        let proxy = try Self.delayProxy(to: addresses, delay: delay)
+        let proxy = try Self.delayProxy(to: addresses, delay: .microseconds(150))
         defer { proxy.stop() }
         let urls = proxy.ports.map { "redis://127.0.0.1:\($0)" }
         return try await measure(
@@ -143,7 +142,7 @@ extension Bench {
     static func delayProxy(to nodes: [NodeAddress], delay: Duration) throws -> LinkProxy {
         let links = try nodes.map { node in
             guard case .tcp(let host, let port) = node.endpoint else {
-                throw BenchError("\(node): the case delay needs nodes at TCP ports")
+                throw BenchError("\(node): the case one-node-delay needs nodes at TCP ports")
             }
             var link = LinkSettings(host: host, port: port)
             link.delay = delay.nanoseconds
@@ -165,19 +164,12 @@ extension Bench {
             ? try Redlock(nodes: InMemoryNodes(urls.count), configuration: .measuring)
             : try Redlock(nodes: urls, configuration: benchCase.hasOneNode ? Redlock.Configuration() : .measuring)
         return try await withRedlock(redlock) { redlock in
-            let baselinePrefix = "\(site.keyPrefix)baseline:"
-            let depth = callers.max() ?? 1
-            func wireBaseline() throws -> WireBaseline {
-                try WireBaseline(addresses, keyPrefix: baselinePrefix, depth: depth)
-            }
-            let isHealthy = benchCase == .healthy
+            let baseline = try WireBaseline(
+                addresses, keyPrefix: "\(site.keyPrefix)baseline:", depth: callers.max() ?? 1)
             let loads = ComparedLoads(
                 benchCase: benchCase, time: options.time, prefix: prefix, progress: progress,
                 library: LibraryLoad(redlock: redlock, keyPrefix: site.keyPrefix, usesDefaults: benchCase == .oneNode),
-                secure: secure,
-                baseline: Baseline(try wireBaseline()), tasks: isHealthy ? TaskBaseline(try wireBaseline()) : nil,
-                hiredis: isHealthy
-                    ? Baseline(try HiredisBaseline(addresses, keyPrefix: baselinePrefix, depth: depth)) : nil)
+                secure: secure, baseline: Baseline(baseline))
             _ = try await loads.library.run(callers: 1, for: .milliseconds(50))
 
             var results: [(callers: Int, RoundResult)] = []

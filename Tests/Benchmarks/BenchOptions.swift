@@ -14,8 +14,6 @@ struct BenchOptions: Sendable {
         case healthy
         /// One of the nodes is stopped: it accepts connections, and does not answer.
         case hung
-        /// A delay of 1 ms on the way to each node, and of 1 ms on the way back.
-        case delay
         /// Several contenders want the same resource, in one process and in several.
         case contended
         /// The library on nodes in memory, beside the bare wire: what an acquire and a release cost without a network.

@@ -9,14 +9,8 @@ extension BenchReport {
                 + "times in µs; x: to the baseline in the same round"
         ]
         if !rows.isEmpty { lines += [""] + loadLines }
-        if rows.contains(where: { $0.tasks != nil }) {
-            lines += [""] + baselineLines("baseline of tasks") { $0.tasks }
-        }
-        if rows.contains(where: { $0.hiredis != nil }) {
-            lines += [""] + baselineLines("hiredis as people use it") { $0.hiredis }
-        }
         if rows.contains(where: { $0.secure != nil }) {
-            lines += [""] + baselineLines("lock by TLS", ratios: "to plain") { $0.secure }
+            lines += [""] + tlsLines
         }
         if !contended.isEmpty { lines += [""] + contendedLines }
         if let shards {
@@ -67,16 +61,14 @@ extension BenchReport {
                 })
     }
 
-    private func baselineLines(
-        _ name: String, ratios: String = "lock to it", _ other: (Row) -> (figures: Figures, ratios: Ratios)?
-    ) -> [String] {
+    private var tlsLines: [String] {
         let header = [
-            name, "callers", "cycles/s", "p50", "CPU/cycle", "\(ratios): cycles/s", "p50", "CPU/cycle",
+            "lock by TLS", "callers", "cycles/s", "p50", "CPU/cycle", "to plain: cycles/s", "p50", "CPU/cycle",
         ]
         return Columns.aligned(
             [header]
                 + rows.compactMap { row in
-                    other(row).map { figures, ratios in
+                    row.secure.map { figures, ratios in
                         [
                             row.benchCase.rawValue, "\(row.callers)", Self.text(figures.cyclesPerSecond, 0),
                             Self.text(figures.median), figures.cpuPerCycle.map { Self.text($0) } ?? "-",
@@ -180,14 +172,6 @@ extension BenchReport.Row {
         object.add("baseline", value: baseline.json)
         if let healthy { object.add("healthy", value: healthy.json) }
         object.add("to_baseline", value: ratios.json)
-        if let tasks {
-            object.add("task_baseline", value: tasks.figures.json)
-            object.add("to_task_baseline", value: tasks.ratios.json)
-        }
-        if let hiredis {
-            object.add("hiredis", value: hiredis.figures.json)
-            object.add("to_hiredis", value: hiredis.ratios.json)
-        }
         if let secure {
             object.add("tls", value: secure.figures.json)
             object.add("tls_to_plain", value: secure.ratios.json)

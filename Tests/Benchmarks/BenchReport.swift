@@ -9,10 +9,6 @@ struct BenchReport: Sendable {
         /// The library with all nodes healthy, in the same rounds; nil in the healthy case itself.
         var healthy: Figures?
         var ratios: Ratios
-        /// The baseline with tasks as callers, and the library's ratios to it; nil if it was not measured.
-        var tasks: (figures: Figures, ratios: Ratios)?
-        /// The wire with hiredis in its usual form, and the library's ratios to it; nil if it was not measured.
-        var hiredis: (figures: Figures, ratios: Ratios)?
         /// The library by TLS, and its ratios to the library without; nil if it was not measured.
         var secure: (figures: Figures, ratios: Ratios)?
     }
@@ -54,23 +50,16 @@ struct RoundResult: Sendable {
     var baseline: Figures
     var library: Figures
     var healthy: Figures?
-    var tasks: Figures?
-    var hiredis: Figures?
     var secure: Figures?
 
     static func row(_ benchCase: BenchOptions.Case, callers: Int, _ rounds: [RoundResult]) -> BenchReport.Row {
         let healthy = rounds.compactMap(\.healthy)
-        let tasks = rounds.compactMap(\.tasks)
-        let hiredis = rounds.compactMap(\.hiredis)
         let secure = rounds.compactMap(\.secure)
         return BenchReport.Row(
             benchCase: benchCase, callers: callers, library: Figures(medianOf: rounds.map(\.library)),
             baseline: Figures(medianOf: rounds.map(\.baseline)),
             healthy: healthy.isEmpty ? nil : Figures(medianOf: healthy),
             ratios: ratios(rounds, to: { $0.baseline }),
-
-            tasks: tasks.isEmpty ? nil : (Figures(medianOf: tasks), ratios(rounds, to: { $0.tasks! })),
-            hiredis: hiredis.isEmpty ? nil : (Figures(medianOf: hiredis), ratios(rounds, to: { $0.hiredis! })),
             secure: secure.isEmpty
                 ? nil : (Figures(medianOf: secure), ratios(rounds, of: { $0.secure! }, to: { $0.library })))
     }

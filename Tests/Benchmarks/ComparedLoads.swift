@@ -14,8 +14,6 @@ struct ComparedLoads {
     /// The same by TLS.
     let secure: LibraryLoad?
     let baseline: Baseline
-    let tasks: TaskBaseline?
-    let hiredis: Baseline?
 
     /// - Parameter baselineFirst: Whether the baseline is measured before the library. It takes turns, so that neither gains
     ///   from the order.
@@ -32,14 +30,6 @@ struct ComparedLoads {
             result = RoundResult(baseline: try await measureBaseline(depth: callers), library: figures)
         }
         result.secure = secure
-        if let tasks {
-            progress("\(prefix): baseline of tasks, \(callers) callers")
-            result.tasks = try await tasks.run(callers: callers, for: time)
-        }
-        if let hiredis {
-            progress("\(prefix): hiredis as people use it, depth \(callers)")
-            result.hiredis = try await hiredis.run(depth: callers, for: time)
-        }
         return result
     }
 
@@ -50,7 +40,7 @@ struct ComparedLoads {
         progress("\(prefix): \(what), \(callers) callers")
         // The CPU time of the proxy belongs to no client.
         return try await library.run(
-            callers: callers, for: time, countsCPU: benchCase != .delay)
+            callers: callers, for: time, countsCPU: benchCase != .oneNodeDelay)
     }
 
     private func measureTLS(callers: Int) async throws -> Figures? {
@@ -69,10 +59,10 @@ struct ComparedLoads {
 
 /// A baseline, which blocks, on a thread of its own.
 final class Baseline: @unchecked Sendable {
-    private let baseline: any CommandBaseline
+    private let baseline: WireBaseline
     private let queue = DispatchQueue(label: "redlock-bench.baseline")
 
-    init(_ baseline: any CommandBaseline) {
+    init(_ baseline: WireBaseline) {
         self.baseline = baseline
     }
 

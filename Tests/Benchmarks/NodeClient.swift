@@ -3,10 +3,9 @@ import RedlockIO
 import RedlockPlatform
 import RedlockRedis
 
-/// A node as the baselines use it, signed in.
+/// A node as the baseline uses it, signed in.
 ///
-/// It is not a `BlockingConnection`, because it is what the bench compares with: hiredis' own blocking calls, and plain
-/// reads and writes.
+/// It is not a `BlockingConnection`, because it is what the bench compares with: plain reads and writes.
 @safe
 final class NodeClient {
     /// How long connecting or an answer may take.
@@ -60,7 +59,7 @@ final class NodeClient {
     }
 }
 
-// MARK: - Pipelines
+// MARK: - Calls of hiredis
 
 extension NodeClient {
     func append(_ words: CommandWords) {
@@ -71,15 +70,6 @@ extension NodeClient {
         var done: Int32 = 0
         while done == 0 {
             guard unsafe redisBufferWrite(context, &done) == REDIS_OK else { throw failure() }
-        }
-    }
-
-    /// Reads the next answer, which must have this type.
-    func readReply(expecting type: Int32) throws(BenchError) {
-        unsafe try read { reply throws(BenchError) in
-            guard unsafe reply.pointee.type != type else { return }
-            let text = unsafe reply.pointee.str.map { unsafe String(cString: $0) } ?? "nothing that was expected"
-            throw BenchError("\(address) answered a command of the baseline with \(text.printable)")
         }
     }
 

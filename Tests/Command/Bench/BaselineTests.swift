@@ -7,8 +7,8 @@ import Testing
 
 @testable import RedlockBenchmarks
 
-/// The baselines send the same commands as the library, and nothing else.
-@Suite("The baselines of the bench", .throttled(.servers))
+/// The baseline sends the same commands as the library, and nothing else.
+@Suite("The baseline of the bench", .throttled(.servers))
 struct BaselineTests {
     private func formatted(_ operation: Command.Operation, _ key: String) -> String {
         var formatter = CommandFormatter()
@@ -37,24 +37,18 @@ struct BaselineTests {
         }
     }
 
-    @Test("Both baselines set their keys on all nodes, and delete them", arguments: [true, false])
-    func cycles(isWire: Bool) throws {
+    @Test("The baseline sets its keys on all nodes, and deletes them")
+    func cycles() throws {
         let cluster = try LocalCluster(nodes: 3, persistence: .none)
         defer { cluster.stop() }
         let addresses = try cluster.urls.map { try NodeAddress($0) }
-        let baseline: any CommandBaseline =
-            isWire
-            ? try WireBaseline(addresses, keyPrefix: "f:", depth: 300)
-            : try HiredisBaseline(addresses, keyPrefix: "f:", depth: 300)
+        let baseline = try WireBaseline(addresses, keyPrefix: "f:", depth: 300)
         try baseline.serve(acquires: 0..<300, releases: 0..<0)
         let clients = try addresses.map { try NodeClient($0) }
         for client in clients { #expect(try client.text(["GET", "f:299"]).utf8.count == 40) }
         // A held key is not granted again, and the baseline reports that.
         #expect(throws: BenchError.self) { try baseline.serve(acquires: 0..<1, releases: 0..<0) }
-        let next: any CommandBaseline =
-            isWire
-            ? try WireBaseline(addresses, keyPrefix: "f:", depth: 300)
-            : try HiredisBaseline(addresses, keyPrefix: "f:", depth: 300)
+        let next = try WireBaseline(addresses, keyPrefix: "f:", depth: 300)
         try next.serve(acquires: 0..<0, releases: 0..<300)
         let figures = try next.run(depth: 2, for: .milliseconds(20)) { true }
         #expect(figures.cycles > 0 && figures.cycles % 2 == 0)

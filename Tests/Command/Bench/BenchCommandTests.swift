@@ -22,21 +22,19 @@ struct BenchCommandTests {
         let object = try #require(json.lines.first)
         #expect(json.lines.count == 1)
         #expect(object.hasPrefix("{\"schema\":\"redlock-bench\",\"version\":2,"))
-        for benchCase in ["one-node", "one-node-plain", "one-node-delay", "healthy", "hung", "delay"] {
+        for benchCase in ["one-node", "one-node-plain", "one-node-delay", "healthy", "hung"] {
             #expect(object.contains("{\"case\":\"\(benchCase)\",\"callers\":1,"))
             #expect(object.contains("{\"case\":\"\(benchCase)\",\"callers\":64,"))
         }
         for member in [
-            "\"one-process\"", "\"processes\"", "bytes_per_waiter", "fairness_jain", "\"to_task_baseline\"",
-            "\"to_hiredis\"", "\"reclaim\":[{\"count\":200,",
+            "\"one-process\"", "\"processes\"", "bytes_per_waiter", "fairness_jain", "\"reclaim\":[{\"count\":200,",
         ] {
             #expect(object.contains(member))
         }
 
         let table = try await bench("--quick", "--time", "30ms", "--case", "healthy")
         #expect(table.status == .exited(0))
-        // The lock,  the wire with tasks, and hiredis used the ordinary way.
-        #expect(table.lines.count { $0.hasPrefix("healthy ") } == 6)
+        #expect(table.lines.count { $0.hasPrefix("healthy ") } == 2)
     }
 
     @Test("On given nodes redlock-bench runs only the harmless cases, and leaves no key")
