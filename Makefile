@@ -58,7 +58,7 @@ help:
 	@echo "make charts    draw the charts of the documentation anew, with the simulator"
 	@echo "make model     check the rules, and broken variants of them, in a model for spin (installs spin if it is missing)"
 	@echo "make docs      the pages of the API; fails on a public symbol without documentation"
-	@echo "make lint      check the format, the size of the project, and the links of its pages"
+	@echo "make lint      check the format, the number of targets, and the links of the pages"
 	@echo "make macos     type-check the library, the command and the API tests for macOS (installs what is missing)"
 
 demo:
