@@ -32,10 +32,11 @@ export PREFIX DESTDIR
 export SWIFT_DETERMINISTIC_HASHING = 1
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help api bench budget build-trait-tests charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-command redlock-sim sanitize sim lint macos model mutants uninstall
+.PHONY: help api bench budget build-trait-tests charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-sim sanitize sim lint macos model mutants uninstall
 help:
-	@echo "make redlock   build the command and the simulator, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
-	@echo "make install   install both programs, with manual pages and completions, below PREFIX (/usr/local)"
+	@echo "make redlock   build the command, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
+	@echo "make redlock-sim   build the simulator"
+	@echo "make install   install the programs that have been built, with manual pages and completions, below PREFIX (/usr/local)"
 	@echo "make uninstall remove them"
 	@echo "make deb       make a package for this release of Debian or Ubuntu (installs debhelper if it is missing)"
 	@echo "make release   check a release, and make its tar, package and check sums; TRIAL=yes tries it before a release"
@@ -115,12 +116,10 @@ redlock-sim:
 	swift build -c release --static-swift-stdlib --product redlock-sim $(trait_flags)
 	clang -O2 -shared -fPIC -Wl,-z,relro -ISimulation/ClockShim/include Simulation/ClockShim/*.c -o $(dir $(built))libredlock-clock.so
 
-redlock-command:
+redlock:
 	@$(needs)
 	swift build -c release --static-swift-stdlib --product redlock $(trait_flags)
-
-redlock: redlock-sim redlock-command
-	@echo "built: $(built) and $(built)-sim, with the traits: $(or $(traits),none)"
+	@echo "built: $(built), with the traits: $(or $(traits),none)"
 	@echo "where it runs, it needs:" $$(readelf --dynamic $(built) | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p') \
 		$(if $(traits),"and the library of a trait when a URL needs it")
 
@@ -131,7 +130,7 @@ install:
 uninstall:
 	@.ci/packaging/install --remove
 
-deb: redlock
+deb: redlock redlock-sim
 	@.ci/packaging/deb $(built)
 
 release:

@@ -82,7 +82,7 @@ struct BenchOptions: Sendable {
                 + "those that can: \(Case.allCases.filter { !$0.needsOwnNodes }.map(\.rawValue).joined(separator: ", "))"
         }
         if usesTLS {
-            guard TLSSettings.isSupported else { return "this build has no TLS; build it with `make redlock`" }
+            guard TLSSettings.isSupported else { return "this build has no TLS; build it with `make redlock-bench`" }
             guard nodes.isEmpty else { return "TLS is measured on servers that the bench starts, not on nodes given" }
             guard cases.contains(.healthy) else { return "TLS is measured in the case healthy alone" }
         }

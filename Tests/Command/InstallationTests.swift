@@ -81,7 +81,22 @@ struct InstallationTests {
         #expect(try await steps("redlock", "TRAITS=TLS Etcd").contains("--traits TLS,Etcd --"))
         #expect(try await steps("redlock", "TRAITS=MySQL Etcd").hasPrefix("NEEDS=MySQL,Etcd .ci/needs"))
         #expect(try await steps("redlock", "TRAITS=").contains("--product redlock  --scratch-path .build-traits"))
+        #expect(try await !steps("redlock").contains("redlock-sim"))
         #expect(try await steps("install") == ".ci/packaging/install .build-traits/release/redlock")
+    }
+
+    @Test(
+        "A program that was built alone is installed and removed alone",
+        arguments: [["redlock"], ["redlock-sim", "libredlock-clock.so"]])
+    func installOne(files: [String]) async throws {
+        let folder = try TemporaryFolder()
+        let root = "\(folder.path)/root"
+        _ = try await Programs.run(["ln", "-s"] + files.map { "\(buildFolder)/\($0)" } + [folder.path])
+        let script = ["env", "DESTDIR=", "PREFIX=\(root)", TextFile.path(of: ".ci/packaging/install")]
+        #expect(try await Programs.run(script + ["\(folder.path)/redlock"]).status == .exited(0))
+        #expect(Folder.names(in: "\(root)/bin") == [files[0]])
+        #expect(try await Programs.run(script + ["--remove"]).status == .exited(0))
+        #expect(try await Programs.run(["find", folder.path, "-type", "f"]).lines == [])
     }
 
     @Test("The command is installed with manual pages and completions, and all of it is removed")

@@ -11,7 +11,7 @@ FROM swift:6.3-bookworm AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends busybox ca-certificates make tzdata
 COPY . /redlock
 # Installs what is missing for the build.
-RUN make -C /redlock redlock-command && install -D --strip /redlock/.build-traits/release/redlock /image/usr/local/bin/redlock
+RUN make -C /redlock redlock && install -D --strip /redlock/.build-traits/release/redlock /image/usr/local/bin/redlock
 WORKDIR /image
 # The command loads libssl at its first use, so ldd does not find it by itself.
 RUN cp --parents --dereference /bin/busybox /etc/ssl/certs/ca-certificates.crt \
