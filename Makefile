@@ -44,7 +44,7 @@ help:
 	@echo "make demo      watch two contenders, and nodes that die and come back (installs what is missing)"
 	@echo "make check     check the format and run the tests that a change of the core needs (a minute)"
 	@echo "make test      install what is missing, and run swift test with a short report"
-	@echo "make test-traits   the tests with TLS, PostgreSQL, MySQL and etcd"
+	@echo "make test-traits   the tests that need TLS, PostgreSQL, MySQL or etcd"
 	@echo "make test-all  also test other stores, TLS, live faults, all seeds, and Debian 13 where it can"
 	@echo "make test-portable the tests with threads and sockets, on the POSIX calls that macOS uses in place of those of Linux"
 	@echo "make test-compose  run tests on the containers of docker-compose.yml (needs a Docker engine)"
@@ -97,15 +97,17 @@ test-portable:
 build-trait-tests:
 	@swift build --build-tests --quiet $(TESTED) $(SWIFT_FLAGS)
 
-# The builds without any package trait and with all of them.
+# The builds without any package trait and with all of them. The second runs only the tests that depend on a trait.
+selection = --filter '$(shell .ci/trait-tests)'
 slow = $(REDLOCK_TEST_SLOW)
 test-traits:
 	@.ci/step plain .ci/plain $(SWIFT_FLAGS)
 	@NEEDS=traits .ci/needs
-	@REDLOCK_TEST_SLOW=$(slow) .ci/step stores .ci/test $(only_io) $(TESTED) $(SWIFT_FLAGS)
+	@REDLOCK_TEST_SLOW=$(slow) .ci/step stores .ci/test $(only_io) $(TESTED) $(SWIFT_FLAGS) $(selection)
 
 # What `make test-all` adds to `make test`. The tests that compute run apart, because with all seeds they would starve the servers.
 test-rest: slow = all
+test-rest: selection =
 test-rest: test-traits
 	@REDLOCK_TEST_SLOW=all .ci/step seeds .ci/test $(subst --skip,--filter,$(only_io)) $(SWIFT_FLAGS)
 	@SWIFT_FLAGS="$(only_io) $(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
