@@ -19,6 +19,16 @@ struct RegressionTests {
         }
     }
 
+    @Test("every regression with faults misses an expectation without them")
+    func needsFaults() throws {
+        for path in Scenario.regressions {
+            var regression = try Scenario(named: path)
+            guard !regression.schedule.faults.isEmpty else { continue }
+            regression.schedule.faults = []
+            #expect(regression.check(regression.schedule.simulate()) != [], "\(path) passes without its faults")
+        }
+    }
+
     @Test("each regression of a sample has its expected outcome")
     func replay() throws {
         #expect(!Scenario.regressions.isEmpty && !Scenario.names.isEmpty)
