@@ -6,7 +6,8 @@ extension Redlock {
     /// Most resources that one call of ``statuses(of:)`` takes.
     package static let resourcesPerStatus = 1_000
 
-    /// Asks all nodes who holds a lock. It changes nothing, and needs permission to read.
+    /// Asks all nodes who holds a lock. It changes no lock, and needs permission to read. On Redis that includes `INFO`, unless the
+    /// quarantine is off.
     ///
     /// It takes one round trip to the slowest node, at most the node timeout, once connected. A node that does not answer is a ``LockStatus/Node``
     /// with a failure.
