@@ -66,7 +66,12 @@ package struct ComposeCluster: Sendable {
 
 extension FaultSchedule {
     /// The schedule without the faults that containers cannot have.
-    package var forContainers: FaultSchedule { forDurableNodes(without: ComposeCluster.impossible) }
+    package var forContainers: FaultSchedule {
+        var schedule = forDurableNodes(without: ComposeCluster.impossible)
+        // Other clients may use the containers, so a run must not declare them empty.
+        schedule.options.quarantine = 0
+        return schedule
+    }
 
     /// The schedule for nodes that keep every write, and whose clocks are this machine's.
     func forDurableNodes(without kinds: Set<Fault.Kind>) -> FaultSchedule {
@@ -75,7 +80,6 @@ extension FaultSchedule {
         schedule.options.nodeRates = []
         schedule.options.clientRates = []
         schedule.options.persistence = .aofAlways
-        schedule.options.quarantine = 0
         return schedule
     }
 
