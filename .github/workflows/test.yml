@@ -42,4 +42,4 @@ jobs:
       - name: The lock on a real server
         run: |
           redis-server --port 7101 --dir "$RUNNER_TEMP" --appendonly yes --appendfsync always --daemonize yes
-          swift run redlock run --node redis://127.0.0.1:7101 --quarantine off --wait 30s first -- echo locked
+          swift run redlock run --node redis://127.0.0.1:7101 --wait 30s first -- echo locked

@@ -11,7 +11,6 @@ struct LateProcessTests {
     @Test("A node gets its whole timeout for a command that was written late")
     func lateWrite() async throws {
         var configuration = Redlock.Configuration()
-        configuration.quarantine = .off
         configuration.nodeTimeout = .milliseconds(200)
         configuration.maximumAttempts = 1
         let writtenAt = Locked<ContinuousClock.Instant?>(nil)

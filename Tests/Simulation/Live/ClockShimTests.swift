@@ -76,9 +76,9 @@ struct ClockShimTests {
     @Test("a jump by six weeks does not delete a fencing counter")
     func fencingCounter() async throws {
         let server = try Server()
+        try #require(server.node.server as? LocalNode).declareEmpty()
         var configuration = Redlock.Configuration()
         configuration.fencing = true
-        configuration.quarantine = .off
         let redlock = try Redlock(nodes: ["redis://127.0.0.1:\(server.node.port)"], configuration: configuration)
         let lease = try await redlock.acquire("r", ttl: .seconds(15), waitingUpTo: .seconds(30), autoRenew: false)
         let token = try #require(lease.fencingTokenIfAny)

@@ -33,10 +33,10 @@ struct WireTests {
     func longestReservation() async throws {
         let cluster = try await onOwnThread { try LocalCluster(nodes: 1) }
         let node = cluster.nodes[0]
+        node.declareEmpty()
         var soak = FaultSchedule(seed: 1)
         soak.options = .soak
-        var configuration = Redlock.Configuration(soak, client: 0)
-        configuration.quarantine = .off
+        let configuration = Redlock.Configuration(soak, client: 0)
         let redlock = try Redlock(nodes: cluster.urls, configuration: configuration)
         #expect(node.command("SET", "r", Self.token, "PX", "600000") == .status("OK"))
         let waiter = Task { try await redlock.acquire("r", ttl: .seconds(2), waitingUpTo: .seconds(600)) }
