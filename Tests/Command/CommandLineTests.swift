@@ -220,11 +220,12 @@ struct CommandLineTests {
     @Test("an option overrides its environment variable, which overrides the configuration file")
     func settings() async throws {
         let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
+        for prefix in ["file=", "variable:", "option:"] { try await initialize(cluster.urls, keyPrefix: prefix) }
         let keys = "r -- redis-cli -p \(cluster.nodes[0].port) keys '*r'"
         let lines = try await cluster.expect(
             """
             cd \(folder.path); umask 077
-            printf '# shared\\nREDLOCK_NODES=%s\\nREDLOCK_KEY_PREFIX=file=\\nREDLOCK_QUARANTINE=off\\n' "$REDLOCK_NODES" >conf
+            printf '# shared\\nREDLOCK_NODES=%s\\nREDLOCK_KEY_PREFIX=file=\\nREDLOCK_NODE_TIMEOUT=10s\\n' "$REDLOCK_NODES" >conf
             unset REDLOCK_NODES
             $R run --config conf \(keys)
             export REDLOCK_CONFIG=conf REDLOCK_KEY_PREFIX=variable:

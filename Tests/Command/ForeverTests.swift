@@ -35,7 +35,7 @@ struct ForeverTests {
             """
             log=$(mktemp)
             work='trap "sleep 3; echo stopped >>$0; exit" TERM; echo $1 >>$0; while :; do sleep 0.1; done'
-            lead() { exec $R run --forever --quarantine off --node-timeout 10s --ttl 2s r -- sh -c "$work" $log $1; }
+            lead() { exec $R run --forever --node-timeout 10s --ttl 2s r -- sh -c "$work" $log $1; }
             await() { for _ in $(seq 600); do eval "$1" && return; sleep 0.1; done; echo "never: $1"; }
             lead one & one=$!; await 'grep -q one $log'
             lead two & two=$!; await '$R status $LOOK r | grep -q position'
@@ -50,7 +50,7 @@ struct ForeverTests {
         try await cluster.expect(
             """
             log=$(mktemp)
-            $R run --forever --quarantine off r -- sh -c 'date +%s%3N >>$0; exit 1' $log & job=$!
+            $R run --forever r -- sh -c 'date +%s%3N >>$0; exit 1' $log & job=$!
             until [ $(wc -l <$log) -ge 4 ]; do sleep 0.1; done; kill $job; wait
             set -- $(cat $log); rm $log; [ $(($4 - $3)) -ge 3900 ]
             """)

@@ -24,7 +24,6 @@ struct HungFileTests {
 
     private func expectReconnect(to cluster: LocalCluster, at url: String, filesIn folder: TemporaryFolder) async throws
     {
-        cluster.nodes[0].declareEmpty()
         let job = try await start(on: url, filesIn: folder)
         cluster.nodes[0].command("CLIENT", "KILL", "TYPE", "normal")
         await job.skip(to: "hangs: ")
@@ -62,7 +61,6 @@ struct HungFileTests {
         let pair = try certificates.make("server", for: "IP:127.0.0.1")
         try ServerProcess.handOver(folder.path)
         let server = try await store.start(certificate: pair.certificate, key: pair.key)
-        try await server.declaredEmpty(urlOptions: "?ca=\(certificates.authority)")
         let job = try await start(on: "\(server.url)?ca=\(certificates.authority)", filesIn: folder)
         // Clients of a SQL server dial at intervals, and those of etcd only if they have to.
         if server.url.hasPrefix("etcd") { server.kill() }

@@ -31,7 +31,7 @@ struct MessageTests {
         let cluster = try await startCluster(nodes: 1)
         let printed = try await cluster.expect(
             """
-            export PORT=\(cluster.nodes[0].port) PATH="${R%/*}:$PATH" REDLOCK_QUARANTINE=off REDLOCK_NODE_TIMEOUT=10s
+            export PORT=\(cluster.nodes[0].port) PATH="${R%/*}:$PATH" REDLOCK_NODE_TIMEOUT=10s
             server() { redis-cli -p $PORT "$@" >/dev/null; }
             export -f server
             { \(example.commands.joined(separator: "\n"))

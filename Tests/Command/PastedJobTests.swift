@@ -59,7 +59,7 @@ struct PastedJobTests {
         "The documented Kubernetes readiness probe passes only once the node grants locks",
         .slow("it waits for a quarantine"))
     func readiness() async throws {
-        let cluster = try await startCluster(nodes: 1)
+        let cluster = try await startCluster(nodes: 1, isInitialized: false)
         let probe = try #require(Self.rest(after: "- test ", in: Self.kubernetes))
             .replacing("redis-cli", with: "redis-cli -p \(cluster.nodes[0].port)")
         try await cluster.expect("test \(probe) || $R run --nonblock r -- true", saying: "quarantine")

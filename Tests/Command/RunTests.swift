@@ -134,15 +134,14 @@ struct RunTests {
     func prefixBytes() async throws {
         let cluster = try await startCluster(nodes: 1)
         // The shell makes bytes that are not valid text.
-        let script =
-            #"exec "$1" run --quarantine off --node-timeout 10s --node "$2" --key-prefix "$(printf '\377é:')" r -- "#
-        let command = #"sh -c 'echo "$REDLOCK_RESOURCE"; read line'"#
-        let program = try Conversation(["sh", "-c", script + command, "sh", Programs.redlock, cluster.urls[0]])
+        let prefix = #"--key-prefix "$(printf '\377é:')""#
+        try await cluster.expect("$R init \(prefix)")
+        let program = try cluster.start(#"exec $RUN \#(prefix) r -- sh -c 'echo "$REDLOCK_RESOURCE"; read line'"#)
         #expect(await program.readLine() == "r")
         #expect(cluster.nodes[0].command("EVAL", #"return redis.call('EXISTS', '\255é:r')"#, "0") == .integer(1))
         program.write("")
         #expect(await program.finish().status == .exited(0))
-        #expect(cluster.nodes[0].command("DBSIZE") == .integer(0))
+        #expect(RedisNode(server: cluster.nodes[0]).keyCount == 0)
     }
 
     @Test("A server under two names is reported on one line, also without -v")

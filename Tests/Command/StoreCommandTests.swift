@@ -60,7 +60,7 @@ struct SQLCommandTests {
         let server = try await store.start()
         func examine(_ user: String = "client:secret") async throws -> Outcome {
             try await Self.redlock(
-                "doctor", "--quarantine", "off", "--timeout", "20s", "--node", server.url(user: user))
+                "doctor", "--timeout", "20s", "--node", server.url(user: user))
         }
         // A single node is a warning.
         let fine = try await examine()
@@ -93,7 +93,7 @@ struct SQLCommandTests {
         let free = try await Self.redlock("status", "--node", server.url, "job")
         #expect(free.text.contains("free"), "\(free.text)")
         let held = try await Self.redlock(
-            "run", "--quarantine", "off", "--node", server.url, "--holder", "nightly", "job", "--", Programs.redlock,
+            "run", "--node", server.url, "--holder", "nightly", "job", "--", Programs.redlock,
             "status",
             "--node", server.url, "job")
         #expect(held.text.contains("nightly"), "\(held.text)")
@@ -102,7 +102,7 @@ struct SQLCommandTests {
     /// Slow: each dial takes 5 s.
     @Test("The subcommands work although a name lookup takes 5 s", arguments: SQLStore.allCases)
     func slowLookup(on store: SQLStore) async throws {
-        let server = try await store.start().declaredEmpty()
+        let server = try await store.start()
         let url = server.url.replacing("127.0.0.1", with: "slow.test")
         let shell = try await preloading(Programs.shim("lookup")) + ["R=\(Programs.redlock)", "REDLOCK_NODES=\(url)"]
         let commands = try [

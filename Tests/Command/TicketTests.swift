@@ -91,13 +91,14 @@ struct TicketTests {
     @Test("The fourth field of a ticket is its fencing token")
     func fencingTokenOfTicket() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let token = try await cluster.expect("$ACQUIRE --fencing r | cut -d. -f4")[0]
+        let token = try await cluster.expect("$ACQUIRE --fencing r 2>/dev/null | cut -d. -f4")[0]
         try await cluster.expect("$R status $LOOK --json r", saying: "\"fencing_token\":\(token)")
     }
 
     @Test("release deletes by owner ID, also on nodes in quarantine, with other settings, and twice")
     func release() async throws {
         let cluster = try await startCluster(nodes: 3)
+        try await initialize(cluster.urls, keyPrefix: "p:")
         let ticket = try await cluster.expect("$ACQUIRE --key-prefix p: --ttl 1h r")[0]
         let (release, one) = ("$R release --node-timeout 10s \(ticket)", "--node \(cluster.urls[0])")
         try await cluster.expect("$R extend \(one) \(ticket)", exits: 64, saying: "needs a quorum of 2")
@@ -124,7 +125,7 @@ struct TicketTests {
         let token = String(ticket.split(separator: ".")[1])
         await lease.release()
         await redlock.shutdown()
-        let extend = "$R extend --quarantine off --node-timeout 10s \(ticket)"
+        let extend = "$R extend --node-timeout 10s \(ticket)"
         cluster.nodes[0].kill()
         try await cluster.expect(extend, exits: 76)
         cluster.nodes[1].command("SET", "r", token, "PX", "60000")

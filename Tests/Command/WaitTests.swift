@@ -32,6 +32,8 @@ struct WaitTests {
             #expect(process, "\(outcome.lines)")
         }
         // A lock with another key prefix or in another database is not its own.
+        try await initialize(cluster.urls.map { "\($0)/1" })
+        try await initialize(cluster.urls, keyPrefix: "p:")
         let database = cluster.urls.flatMap { ["--node", "\($0)/1"] }
         let elsewhere =
             CLI.words(["run"]) + database + ["r", "--", "true"]
@@ -56,13 +58,13 @@ struct WaitTests {
 
     @Test("a new server that refuses writes fails a job with its own error, and not as a quarantine")
     func newServerRefusesWrites() async throws {
-        let cluster = try await startCluster(nodes: 1, options: ["--min-replicas-to-write", "1"])
+        let cluster = try await startCluster(nodes: 1, options: ["--min-replicas-to-write", "1"], isInitialized: false)
         try await cluster.expect("$R run --json -n --node-timeout 10s r -- true", exits: 69, saying: "errorReply")
     }
 
     @Test("After a restart, `run -n` fails on a held lock without waiting until the quarantine ends")
     func heldAfterRestart() async throws {
-        let cluster = try await startDeclaredCluster(nodes: 1, persistence: .none)
+        let cluster = try await startCluster(nodes: 1, persistence: .none)
         let (redlock, _) = try Redlock.withQuarantine(cluster.urls)
         let lease = try await redlock.acquire("r", ttl: .seconds(600))
         try await RedisNode(server: cluster.nodes[0]).restart()
@@ -75,19 +77,19 @@ struct WaitTests {
     /// Slow: it waits for a quarantine.
     @Test("With one node down and the others recovering, withLock succeeds, but redlock run waits")
     func commandNeedsAllNodes() async throws {
-        let cluster = try await startCluster(nodes: 3)
+        let cluster = try await startCluster(nodes: 3, isInitialized: false)
         RedisNode(server: cluster.nodes[2]).kill()
         // The command is the first client, so its first line names only the short quarantine of new nodes.
         try await cluster.start("exec $R run --node-timeout 10s r -- true").skip(
             to: "a job needs the grants of all nodes")
-        let (redlock, _) = try Redlock.observed(cluster.urls) { $0.quarantine = Redlock.Configuration().quarantine }
+        let redlock = try Redlock.forTest(cluster.urls)
         try await redlock.withLock("request", waitingUpTo: .seconds(10)) { _ in }
         await redlock.shutdown()
     }
 
     @Test("The command says why it waits, and for how long; `--quarantine off` does not wait")
     func notice() async throws {
-        let cluster = try await startCluster(nodes: 1)
+        let cluster = try await startCluster(nodes: 1, isInitialized: false)
         try await cluster.start("exec $R run --quarantine 1h r -- true").skip(to: " s of quarantine left")
         try await cluster.expect("REDLOCK_QUARANTINE=off $R run -n --node-timeout 10s r -- true")
         try await cluster.expect("$R run --quarantine maybe r -- true", exits: 64, saying: "off, or a time")

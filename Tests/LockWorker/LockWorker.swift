@@ -29,8 +29,6 @@ struct LockWorker {
         let arguments = Array(CommandLine.arguments.dropFirst())
         let nodes = arguments[1].split(separator: ",").map(String.init)
         var configuration = Redlock.Configuration()
-        // The servers of tests have just started.
-        configuration.quarantine = .off
         // These meet no node that hangs, or wait longer than this for one. A busy machine must not look like a fault.
         if ["count", "hold", "body", "stop", "watch"].contains(arguments[0]) {
             configuration.nodeTimeout = .seconds(2)
@@ -41,6 +39,8 @@ struct LockWorker {
         }
         if arguments[0] == "once" {
             configuration.nodeTimeout = .milliseconds(Int(arguments[3])!)
+            // The test stops this process for 3 s during the attempt, and no attempt may outlast the quarantine.
+            configuration.quarantine = .fixed(patience)
             configuration.observe { if $0.kind == .attempt, $0.resource != "first" { answer("asked") } }
         }
         if arguments[0] == "watch" {

@@ -47,7 +47,7 @@ struct BenchCommandTests {
         #expect(outcome.lines.first?.contains("\"own_nodes\":0") == true)
         #expect(outcome.lines.first?.contains("\"case\":\"healthy\"") == true)
         #expect(outcome.lines.first?.contains("\"case\":\"hung\"") == false)
-        for node in cluster.nodes { #expect(node.command("DBSIZE") == .integer(0)) }
+        for node in cluster.nodes { #expect(RedisNode(server: node).keyCount == 0) }
     }
 
     @Test("redlock-bench exits with 64 for invalid arguments, and with 69 for an unreachable node")

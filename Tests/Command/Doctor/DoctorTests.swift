@@ -64,13 +64,15 @@ struct DoctorTests {
     @Test("The doctor exits with 0 for five durable nodes, prints a row for each, and writes nothing")
     func healthy() async throws {
         let cluster = try await startCluster(nodes: 5)
+        cluster.onAll("SAVE")
+        cluster.onAll("CONFIG", "RESETSTAT")
         let outcome = try await CLI.run(["doctor"], on: cluster.urls)
         #expect(outcome.status == .exited(0), "\(outcome.lines)")
         #expect(outcome.lines.last == "fine: 5 nodes, quorum 3: tolerates 2 failures.")
         for (node, line) in zip(cluster.nodes, outcome.lines.dropFirst()) {
             #expect(line.hasPrefix("127.0.0.1:\(node.port) ") && line.contains(" votes "))
             #expect(line.contains(" always ") && line.contains(" primary ") && line.contains(" all "))
-            #expect(node.command("DBSIZE") == .integer(0))
+            #expect(RedisNode(server: node).keyCount == 0)
             // No write was made and then deleted, and no command was refused.
             for (section, words, isThere) in [
                 ("persistence", "rdb_changes_since_last_save:0\r\n", true), ("errorstats", "errorstat_", false),
@@ -89,10 +91,11 @@ struct DoctorTests {
 
     @Test("The doctor shows the quarantine of new nodes, or warns of missing persistence if it is off")
     func forgetful() async throws {
-        let cluster = try await startCluster(nodes: 3, persistence: .none)
+        let cluster = try await startCluster(nodes: 3, persistence: .none, isInitialized: false)
         let waiting = try await report(cluster.urls, ["--quarantine", "1h"])
         #expect(waiting.exit_code == 0 && waiting.voting == 3)
         #expect(waiting.nodes.allSatisfy { $0.reachable && $0.quarantine_left_us! > 0 })
+        #expect(!cluster.hasKey("redlock:node"), "the doctor does not start the quarantine")
         let voting = try await report(cluster.urls, ["--quarantine", "off"])
         #expect(voting.exit_code == 1 && voting.voting == 3)
         #expect(voting.codes == ["notDurable", "notDurable", "notDurable"])
@@ -134,10 +137,10 @@ struct DoctorTests {
             return info.contains("connected_slaves:1")
         }
         let replicas = try await report(cluster.urls)
-        #expect(replicas.codes.contains("replica") && replicas.codes.contains("hasReplicas"))
+        #expect(replicas.codes.contains("replica") && replicas.findings.contains { $0.code == "hasReplicas" })
         #expect(!replicas.nodes[1].votes && replicas.nodes[1].role == "replica")
 
-        let clustered = try await startCluster(nodes: 1, options: ["--cluster-enabled", "yes"])
+        let clustered = try await startCluster(nodes: 1, options: ["--cluster-enabled", "yes"], isInitialized: false)
         #expect(try await report(clustered.urls).codes == ["noPrimary", "noQuorum"])
     }
 
@@ -163,6 +166,7 @@ struct DoctorTests {
     @Test("The documented commands find bad fencing counters, and correct them")
     func badCounters() async throws {
         let cluster = try await startCluster(nodes: 3)
+        try await initialize(cluster.urls, keyPrefix: "lock:")
         let (redlock, events) = try Redlock.observed(cluster.urls) { $0.fencing = true }
         await events.nodesConnected(3)
         let lease = try await redlock.acquire("lock:r", ttl: .seconds(30))
@@ -178,7 +182,7 @@ struct DoctorTests {
         // The functions, the command for a number, and that for a low-water mark.
         let blocks = page.matches(of: /```bash\n([^`]*)```/).map { block in
             String(block.1).replacing("-h ", with: "-p ").replacing("BAD", with: String(cluster.nodes[1].port))
-                .replacing("redlock run", with: "\(Programs.redlock) run --quarantine off --key-prefix lock:")
+                .replacing("redlock run", with: "\(Programs.redlock) run --key-prefix lock:")
                 .replacing("--node … invoice:42", with: "\(nodes) r").replacing("invoice:42", with: "lock:r")
                 .replacing("sleep 30", with: "true").replacing("MARK", with: String(token))
         }
@@ -229,6 +233,7 @@ extension DoctorTests {
     @Test("The documented ACL user passes the doctor's checks, which add nothing to the ACL log")
     func allPermissions() async throws {
         let cluster = try await startCluster(nodes: 1)
+        try await initialize(cluster.urls, keyPrefix: "lock:")
         let node = cluster.nodes[0]
         node.command(["ACL", "SETUSER"] + Self.rules)
         let urls = ["redis://redlock:secret@127.0.0.1:\(node.port)"]
@@ -242,7 +247,7 @@ extension DoctorTests {
         #expect(unknown.codes == ["otherNames"])
         #expect(unknown.findings[0].change.contains("--key-prefix"))
         let others = try await self.report(urls, ["--key-prefix", "other:"])
-        #expect(others.codes == ["otherNames", "noQuorum"])
+        #expect(others.codes == ["unidentified", "otherNames", "noQuorum"])
     }
 
     @Test("The doctor checks permissions on a key that starts with the bytes of --key-prefix")
@@ -258,7 +263,7 @@ extension DoctorTests {
         try Self.closeToStrangers(node)
         func doctor(_ prefix: String) async throws -> Programs.Outcome {
             let script =
-                #"exec "$1" doctor --quarantine off --timeout 30s --node-timeout 1m --node "$2" --key-prefix "$(printf '\#(prefix)')""#
+                #"exec "$1" doctor --timeout 30s --node-timeout 1m --node "$2" --key-prefix "$(printf '\#(prefix)')""#
             let url = "redis://redlock:secret@127.0.0.1:\(node.port)"
             return try await Programs.run(["sh", "-c", script, "sh", Programs.redlock, url])
         }
@@ -286,6 +291,7 @@ extension DoctorTests {
     @Test("A password that is not needed is reported until the default user is off or has no permissions")
     func unneededPassword() async throws {
         let cluster = try await startCluster(nodes: 1)
+        try await initialize(cluster.urls, keyPrefix: "lock:")
         let node = cluster.nodes[0]
         node.command(["ACL", "SETUSER"] + Self.rules)
         let urls = ["redis://redlock:secret@127.0.0.1:\(node.port)"]
@@ -317,20 +323,22 @@ extension DoctorTests {
     @Test("The doctor reports each revoked ACL permission as missing", arguments: Permission.all.map { $0.rule })
     func missing(_ rule: String) async throws {
         let cluster = try await startCluster(nodes: 1)
+        try await initialize(cluster.urls, keyPrefix: "lock:")
         let node = cluster.nodes[0]
         #expect(node.command(["ACL", "SETUSER"] + Self.rules + ["-" + rule.dropFirst()]) == .status("OK"))
-        // Even if this test waits long for its turn, the server started less than a day ago.
         let report = try await report(
             ["redis://redlock:secret@127.0.0.1:\(node.port)"], ["--key-prefix", "lock:"])
         #expect(report.nodes[0].missing_permissions == [rule])
         let right = Permission.all.first { $0.rule == rule }!
-        #expect(report.exit_code == (right.need == .vote ? 69 : 1))
+        // The quarantine needs INFO, so clients refuse a node without it.
+        #expect(report.exit_code == (right.need == .vote || rule == "+info" ? 69 : 1))
         #expect(report.findings.contains { $0.change.contains("Grant \(rule) ") })
     }
 
     @Test("A wrong password, a missing password and a missing database are reported without the password")
     func signingIn() async throws {
-        let cluster = try await startCluster(nodes: 1, options: ["--requirepass", "secret"])
+        let cluster = try await startCluster(nodes: 1)
+        cluster.onAll("CONFIG", "SET", "requirepass", "secret")
         let place = "127.0.0.1:\(cluster.nodes[0].port)"
         for (url, code) in [
             ("redis://:wrong@\(place)", "signIn"), ("redis://\(place)", "signIn"),

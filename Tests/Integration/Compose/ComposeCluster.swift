@@ -49,7 +49,7 @@ struct ComposeCluster {
         }
     }
 
-    /// Undoes everything that a test may have done, and waits until all nodes answer.
+    /// Undoes everything that a test may have done, waits until all nodes answer, and initializes them.
     func heal() async throws {
         _ = try? await compose("unpause", 1...Self.nodes)
         _ = try? await network("connect", 1...Self.nodes)
@@ -60,6 +60,7 @@ struct ComposeCluster {
             }
             _ = Self.command(node, "FLUSHALL")
         }
+        try await initialize(urls)
     }
 
     /// The value of a key on each node; nil if there is none, or if the node does not answer.

@@ -23,8 +23,6 @@ struct ComposeTests {
     private func redlock(nodeTimeout: Duration = .seconds(2)) throws -> Redlock {
         var configuration = Redlock.Configuration()
         configuration.nodeTimeout = nodeTimeout
-        // The containers may have just started.
-        configuration.quarantine = .off
         return try Redlock(nodes: cluster.urls, configuration: configuration)
     }
 

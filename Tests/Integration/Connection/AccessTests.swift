@@ -21,7 +21,7 @@ struct AccessTests {
     private static let notifications = ["+publish", "+subscribe", "+unsubscribe"]
 
     private func cluster(_ rules: [String]) async throws -> (cluster: LocalCluster, urls: [String]) {
-        let cluster = try await startDeclaredCluster(nodes: 1)
+        let cluster = try await startCluster(nodes: 1)
         #expect(cluster.nodes[0].command(["ACL", "SETUSER"] + rules) == .status("OK"))
         return (cluster, cluster.nodes.map { "redis://redlock:secret@127.0.0.1:\($0.port)" })
     }
@@ -30,7 +30,7 @@ struct AccessTests {
     private func works(
         _ cluster: LocalCluster, _ urls: [String], fencing: Bool = false, wait: Duration = .seconds(10)
     ) async throws -> Bool {
-        let (redlock, events) = try Redlock.observed(urls) { ($0.quarantine, $0.fencing) = (.automatic, fencing) }
+        let (redlock, events) = try Redlock.observed(urls) { $0.fencing = fencing }
         var didAll = true
         do {
             let lease = try await redlock.acquire("lock:r", ttl: .seconds(30), waitingUpTo: wait)

@@ -26,7 +26,8 @@ struct ConnectionTests {
 
     @Test("A correct password connects; a wrong or missing one is refused")
     func password() async throws {
-        let cluster = try await startCluster(nodes: 1, options: ["--requirepass", "s e:c@r%t"])
+        let cluster = try await startCluster(nodes: 1)
+        cluster.onAll("CONFIG", "SET", "requirepass", "s e:c@r%t")
         let port = cluster.nodes[0].port
         try await expectLock(
             "redis://:s%20e:c%40r%25t@127.0.0.1:\(port)",
@@ -83,6 +84,7 @@ struct ConnectionTests {
     func database() async throws {
         let cluster = try await startCluster(nodes: 1)
         let port = cluster.nodes[0].port
+        try await initialize([1, 3].map { "redis://127.0.0.1:\(port)/\($0)" })
         let redlock = try Redlock.forTest(["redis://127.0.0.1:\(port)/3"])
         let lease = try await redlock.acquire("resource", ttl: .seconds(30))
         #expect(cluster.nodes[0].command("EXISTS", "resource") == .integer(0))
@@ -90,7 +92,7 @@ struct ConnectionTests {
             Issue.record("the server does not answer INFO")
             return
         }
-        #expect(keys.contains("db3:keys=1"))
+        #expect(keys.contains("db3:keys=2"), "the lock and the node record")
         await lease.release()
         await redlock.shutdown()
         try await expectLock("redis://127.0.0.1:\(port)/1", refuses: ["redis://127.0.0.1:\(port)/99"])
@@ -121,7 +123,8 @@ struct ConnectionTests {
     @Test("A lock on 1 to 7 nodes needs more than half of them", arguments: 1...7)
     func numbers(_ count: Int) async throws {
         let cluster = try await startCluster(nodes: count)
-        let redlock = try Redlock.forTest(cluster.urls)
+        // The failing request waits for a reconnect until the connect timeout.
+        let (redlock, _) = try Redlock.observed(cluster.urls) { $0.connectTimeout = .seconds(1) }
         let spare = count - (count / 2 + 1)
         for node in cluster.nodes[..<spare] { node.kill() }
         let lease = try await redlock.acquire("resource", ttl: .seconds(30), waitingUpTo: .seconds(30))
@@ -132,6 +135,6 @@ struct ConnectionTests {
         }
         #expect(error?.code == .unavailable)
         await redlock.shutdown()
-        for node in cluster.nodes where node.isRunning { #expect(node.command("DBSIZE") == .integer(0)) }
+        for node in cluster.nodes where node.isRunning { #expect(RedisNode(server: node).keyCount == 0) }
     }
 }

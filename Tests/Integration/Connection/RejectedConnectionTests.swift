@@ -132,7 +132,7 @@ struct RejectedConnectionTests {
     @Test("a server that answers and then closes is dialled less and less often", arguments: Wire.tested)
     func answersAndCloses(_ wire: Wire) async throws {
         let server = try await HostileServer.start(.answersAndCloses(info: Self.info), by: wire)
-        let (redlock, events) = try Redlock.observed([server.url]) { $0.quarantine = .off }
+        let (redlock, events) = try Redlock.observed([server.url])
         try await eventually("nine connections") { server.connections.count >= 9 }
         let connections = server.connections
         try #require(connections.count >= 9)

@@ -174,7 +174,7 @@ struct EtcdTests {
 
     @Test("If a proxy passes new connections to another cluster, no lock is granted there")
     func movedBehindProxy() async throws {
-        let (old, new) = (try await EtcdServer.start().declaredEmpty(), try await EtcdServer.start().declaredEmpty())
+        let (old, new) = (try await EtcdServer.start(), try await EtcdServer.start())
         let proxy = try LinkProxy(links: [LinkSettings(port: old.port)])
         try proxy.start()
         defer { proxy.stop() }
@@ -251,7 +251,7 @@ struct EtcdTests {
         let certificates = try LocalCertificates(in: folder.path)
         let pair = try certificates.make("server", for: "IP:127.0.0.1")
         try ServerProcess.handOver(folder.path)
-        let server = try await EtcdServer.start(settings: ["--cert-file=\(pair.certificate)", "--key-file=\(pair.key)"])
+        let server = try await OtherStore.etcd.start(certificate: pair.certificate, key: pair.key)
         let url = "\(server.url)?ca=\(certificates.authority)"
         let redlock = try Redlock.forTest([url])
         await (try redlock.acquire("resource", ttl: Self.ttl)).release()
@@ -275,7 +275,7 @@ struct EtcdTests {
         let certificates = try LocalCertificates(in: folder.path)
         let pair = try certificates.make("server", for: "IP:127.0.0.1")
         try ServerProcess.handOver(folder.path)
-        let server = try await EtcdServer.start(settings: ["--cert-file=\(pair.certificate)", "--key-file=\(pair.key)"])
+        let server = try await OtherStore.etcd.start(certificate: pair.certificate, key: pair.key)
         let otherFolder = try TemporaryFolder()
         let file = try LocalCertificates(in: otherFolder.path).authority
         let redlock = try Redlock.forTest(["\(server.url)?ca=\(file)"])
@@ -381,6 +381,7 @@ struct EtcdTests {
     @Test("A lock survives the crash of each etcd member other than the one in the client's URL")
     func members() async throws {
         let members = try await onOwnThread { Result { try EtcdServer.startedMembers(3) } }.get()
+        try await initialize([members[0].url])
         let (redlock, events) = try Redlock.observed([members[0].url]) { $0.nodeTimeout = .seconds(5) }
         let (waiter, _) = try Redlock.observed([members[0].url])
         await events.nodesConnected(1)
@@ -400,7 +401,7 @@ struct EtcdTests {
 
     @Test("init, doctor, run and status work on etcd, and the command inherits no etcd socket")
     func command() async throws {
-        let server = try await EtcdServer.start()
+        let server = try await EtcdServer.start(isInitialized: false)
         func redlock(_ words: String...) async throws -> (text: String, status: Int) {
             let outcome = try await CLI.run(words)
             let text = outcome.lines.joined(separator: " ").split(whereSeparator: \.isWhitespace).joined(separator: " ")
@@ -409,18 +410,18 @@ struct EtcdTests {
         }
         let made = try await redlock("init", "--node", server.url)
         #expect(made == ("\(server.name): declared empty; it grants at once", 0))
-        let doctor = try await redlock("doctor", "--quarantine", "off", "--timeout", "20s", "--node", server.url)
+        let doctor = try await redlock("doctor", "--timeout", "20s", "--node", server.url)
         #expect(doctor.status == 0)
         #expect(doctor.text.contains("votes") && doctor.text.contains("etcd"), "\(doctor.text)")
 
         let held = try await redlock(
-            "run", "--quarantine", "off", "--node", server.url, "--holder", "nightly", "job", "--", Programs.redlock,
+            "run", "--node", server.url, "--holder", "nightly", "job", "--", Programs.redlock,
             "status",
             "--node", server.url, "job")
         #expect(held.text.contains("nightly") && held.text.contains(" revision "), "\(held.text)")
         // Each line of the table has the number of its socket.
         let files = try await redlock(
-            "run", "--quarantine", "off", "--node", server.url, "job", "--", "sh", "-c",
+            "run", "--node", server.url, "job", "--", "sh", "-c",
             "ls -l /proc/self/fd; grep -i ' 0100007F:\(String(server.port, radix: 16)) 01' /proc/net/tcp")
         let words = Set(files.text.split(separator: " ").map { String($0) })
         let inherited = words.filter { $0.hasPrefix("socket:[") && words.contains(String($0.dropFirst(8).dropLast())) }

@@ -55,13 +55,14 @@ struct DistanceTests {
         await other.release()
         scene.nodes[0].forgetScripts()
         scene.proxy.change(0) { $0.blocksToClient += 1 }
-        await #expect(throws: RedlockError.self) { try await redlock.acquire("resource", ttl: .seconds(600)) }
-        await events.wait(for: .nodeStalled)
+        let request = Task { try await redlock.acquire("resource", ttl: .seconds(600)) }
+        await events.wait { $0.resource == "resource" && [.retry, .refused].contains($0.kind) }
         let ending = Task { await redlock.shutdown() }
         // Until the release has timed out too, on all stores but etcd.
         try await Task.sleep(for: .milliseconds(1_600))
         scene.proxy.change(0) { $0.blocksToClient -= 1 }
         await ending.value
+        await #expect(throws: RedlockError.self) { try await request.value }
         try await scene.nodes.waitUntilNoneHas("resource")
     }
 }

@@ -104,7 +104,6 @@ struct FaultTests {
     func grantBeforeRaving(_ wire: Wire) async throws {
         let server = try await HostileServer.start(.grantsAndRaves, by: wire)
         let (redlock, events) = try Redlock.observed([server.url]) {
-            $0.quarantine = .off
             $0.nodeTimeout = .seconds(60)
         }
         // Only once, because the next attempt would use a script, and the server answers that without the invalid
@@ -137,7 +136,7 @@ struct FaultTests {
     func majority(_ fault: Fault, _ wire: Wire) async throws {
         let cluster = try await startCluster(by: wire)
         let (urls, servers) = try nodes(cluster, faulty: 3, fault, wire)
-        let redlock = try Redlock.withoutQuarantine(urls)
+        let redlock = try Redlock(nodes: urls)
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.acquire("resource", ttl: .seconds(60))
         }
@@ -158,7 +157,10 @@ struct FaultTests {
         Store.all)
     func majorityLater(_ fault: Fault, on store: Store) async throws {
         let nodes = try await startNodes(on: store)
-        let (redlock, events) = try nodes.observed { $0.nodeTimeout = .milliseconds(100) }
+        // The failing request waits for a reconnect until the connect timeout.
+        let (redlock, events) = try nodes.observed {
+            ($0.nodeTimeout, $0.connectTimeout) = (.milliseconds(100), .seconds(1))
+        }
         await events.nodesConnected(5)
         for node in nodes[..<3] { fault.befall(node) }
         let error = await #expect(throws: RedlockError.self) {
@@ -172,7 +174,7 @@ struct FaultTests {
 
     @Test("The votes say what was wrong with each node, and repeat no password and no owner ID")
     func evidence() async throws {
-        let cluster = try await startCluster(nodes: 3, options: ["--rename-command", "SET", ""])
+        let cluster = try await startCluster(nodes: 3, options: ["--rename-command", "SET", ""], isInitialized: false)
         Fault.refused.befall(cluster.nodes[0])
         let redlock = try Redlock.forTest(cluster.urls)
         let error = await #expect(throws: RedlockError.self) {

@@ -138,7 +138,6 @@ struct FencingTests {
         for _ in 0..<2 {
             let (redlock, events) = try Redlock.observed(cluster.urls + liars.map(\.url)) {
                 $0.fencing = true
-                $0.quarantine = .off
             }
             await events.nodesConnected(5)
             let lease = try await redlock.acquire("r", ttl: .seconds(30), waitingUpTo: .seconds(10))
@@ -151,7 +150,6 @@ struct FencingTests {
         // If most of the nodes lie, there is no lock, and the votes say why.
         let (redlock, events) = try Redlock.observed(cluster.urls.prefix(1) + liars.map(\.url)) {
             $0.fencing = true
-            $0.quarantine = .off
             $0.nodeTimeout = .seconds(30)
         }
         await events.nodesConnected(3)

@@ -199,6 +199,7 @@ struct HealthyTests {
         ], Store.links)
     func names(_ resource: Resource, on store: Store) async throws {
         let nodes = try await startNodes(1, on: store)
+        try await initialize(nodes.urls, keyPrefix: "pre:")
         let (redlock, _) = try nodes.observed { $0.keyPrefix = "pre:" }
         let lease = try await redlock.acquire(resource, ttl: .seconds(30))
         let error = await #expect(throws: RedlockError.self) { try await redlock.acquire(resource, ttl: .seconds(30)) }
@@ -212,7 +213,8 @@ struct HealthyTests {
     @Test("A hundred tasks hold and release a thousand locks, and no two share a resource", arguments: Store.links)
     func many(on store: Store) async throws {
         let nodes = try await startNodes(on: store)
-        let redlock = try nodes.client()
+        // No attempt may outlast the quarantine, and this load can take over 3 s on a busy machine.
+        let (redlock, _) = try nodes.observed { $0.quarantine = .endless }
         try await withThrowingTaskGroup { group in
             for task in 0..<100 {
                 group.addTask {

@@ -76,7 +76,8 @@ struct JobStoreTests {
 
     @Test("Jobs work on Redis Cluster, with and without partitions", arguments: [1, 4])
     func onCluster(partitions: Int) async throws {
-        let cluster = try await LocalShards.start()
+        let cluster = try await LocalShards.start(isInitialized: false)
+        try await initialize([cluster.url], partitions: partitions)
         var configuration = Redlock.Configuration.forTest
         configuration.partitions = partitions
         func client() throws -> Redlock { try Redlock(nodes: [cluster.url], configuration: configuration) }

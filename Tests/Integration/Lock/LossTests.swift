@@ -59,8 +59,7 @@ struct LossTests {
         let redlock = try nodes.client()
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.withLock("resource", ttl: .seconds(60)) { lease in
-                try await nodes.waitUntilAllHave("resource")
-                for node in nodes { node.deleteAll() }
+                try await nodes.takeAway("resource")
                 // On real servers, the lease would extend itself only after 20 s.
                 if store != .memory { _ = try? await lease.extend() }
                 try await nodes.whileTimePasses { try await Task.sleep(for: .seconds(600)) }

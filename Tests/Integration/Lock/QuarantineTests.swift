@@ -13,6 +13,7 @@ struct QuarantineTests {
         arguments: [Store.redis, .memory])
     func justStarted(on store: Store) async throws {
         let nodes = try await startNodes(1, on: store, keepsKeys: false)
+        try await nodes[0].restart()
         let (redlock, _) = try nodes.observed { $0.quarantine = .endless }
         #expect(await redlock.answer().contains("it is new, or has restarted without its data"))
         await redlock.shutdown()
@@ -25,7 +26,7 @@ struct QuarantineTests {
             [], [["REPLICAOF", "127.0.0.1", "1"], ["REPLICAOF", "NO", "ONE"]],
         ])
     func shared(commands: [[String]]) async throws {
-        let cluster = try await startCluster(nodes: 1)
+        let cluster = try await startCluster(nodes: 1, isInitialized: false)
         for command in commands { cluster.nodes[0].command(command) }
         let (redlock, events) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
         await (try redlock.acquire("resource", ttl: .seconds(3), waitingUpTo: .seconds(60), autoRenew: false)).release()
@@ -38,7 +39,7 @@ struct QuarantineTests {
 
     @Test("SAVE and a new replica cause no quarantine, but a restart after them does")
     func replicaAttaches() async throws {
-        let cluster = try await startDeclaredCluster(nodes: 2)
+        let cluster = try await startCluster(nodes: 2)
         let (primary, replica) = (cluster.nodes[0], cluster.nodes[1])
         try await replica.follow(primary)
         primary.command("SAVE")
@@ -51,7 +52,7 @@ struct QuarantineTests {
         "A new process notices that keys were deleted since the start",
         arguments: [["FLUSHALL"], ["FLUSHDB"], ["SWAPDB", "0", "1"]])
     func flushed(command: [String]) async throws {
-        let cluster = try await startDeclaredCluster(nodes: 1)
+        let cluster = try await startCluster(nodes: 1)
         cluster.nodes[0].command(command)
         #expect(try await Redlock.firstAnswer(of: cluster.urls[0]).hasPrefix("quarantined"))
     }
@@ -60,7 +61,7 @@ struct QuarantineTests {
         "A restart that switches the append-only file on, or back on, lets in no second holder",
         arguments: [false, true])
     func logSwitchedOn(byConfigSet: Bool) async throws {
-        let cluster = try await startDeclaredCluster(nodes: 1, persistence: byConfigSet ? .everyWrite : .none)
+        let cluster = try await startCluster(nodes: 1, persistence: byConfigSet ? .everyWrite : .none)
         let node = cluster.nodes[0]
         if byConfigSet { node.command("CONFIG", "SET", "appendonly", "no") }
         node.command("SET", "resource", "a holder that is cut off", "PX", "600000")
@@ -74,7 +75,7 @@ struct QuarantineTests {
         "A client notices a promotion or FLUSHALL on its open connection",
         arguments: [[["REPLICAOF", "127.0.0.1", "1"], ["REPLICAOF", "NO", "ONE"]], [["FLUSHALL"]]])
     func openConnection(commands: [[String]]) async throws {
-        let cluster = try await startDeclaredCluster(nodes: 1)
+        let cluster = try await startCluster(nodes: 1)
         let (redlock, events) = try Redlock.withQuarantine(cluster.urls)
         let lease = try await redlock.acquire("held", ttl: .seconds(600))
         for command in commands { cluster.nodes[0].command(command) }
@@ -86,9 +87,8 @@ struct QuarantineTests {
 
     @Test("A write that a replica refuses ends the connection, if the node does not report its role")
     func readOnly() async throws {
-        let cluster = try await startCluster(
-            nodes: 1, options: ["--user", "bob", "on", ">secret1", "~*", "+@all", "-info"])
-        let (redlock, events) = try Redlock.observed(["redis://bob:secret1@127.0.0.1:\(cluster.nodes[0].port)"])
+        let cluster = try await startCluster(nodes: 1, options: ["--rename-command", "INFO", ""])
+        let (redlock, events) = try Redlock.observed(cluster.urls)
         await events.nodesConnected(1)
         cluster.nodes[0].command("REPLICAOF", "127.0.0.1", "1")
         _ = await redlock.answer()
@@ -99,14 +99,14 @@ struct QuarantineTests {
     /// Slow: it waits for a quarantine.
     @Test("A server without INFO votes after one quarantine, and the doctor reports the missing command")
     func unidentified() async throws {
-        let cluster = try await startCluster(nodes: 1, options: ["--rename-command", "INFO", ""])
+        let cluster = try await startCluster(nodes: 1, options: ["--rename-command", "INFO", ""], isInitialized: false)
         try await cluster.expect("$R run -n r -- true", saying: "restarts and failovers may go unnoticed")
         try await cluster.expect("$R doctor $LOOK", exits: 1, saying: "unknown command")
     }
 
     @Test("A user who may not run INFO is refused, unless the quarantine is off, and the advice helps")
     func withoutInfo() async throws {
-        let cluster = try await startDeclaredCluster(nodes: 1)
+        let cluster = try await startCluster(nodes: 1)
         cluster.onAll("ACL", "SETUSER", "bob", "on", ">secret1", "~*", "&*", "+@all", "-@dangerous")
         let run = "$R run -n --node-timeout 10s --node redis://bob:secret1@127.0.0.1:\(cluster.nodes[0].port)"
         try await cluster.expect("\(run) r -- true", exits: 69, saying: "add +info to its ACL")
@@ -151,7 +151,7 @@ struct QuarantineTests {
 
     @Test("A lock is one SET; clocks are read at intervals, however many locks are taken")
     func traffic() async throws {
-        let cluster = try await startDeclaredCluster(nodes: 1)
+        let cluster = try await startCluster(nodes: 1)
         let (redlock, _) = try Redlock.withQuarantine(cluster.urls)
         #expect(await redlock.answer() == "granted")
         cluster.nodes[0].command("CONFIG", "RESETSTAT")

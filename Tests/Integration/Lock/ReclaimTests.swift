@@ -13,7 +13,7 @@ struct ReclaimTests {
 
     @Test("A holder keeps its lock and its fencing token when all nodes come back empty, twice", arguments: [1, 3])
     func restarts(nodes: Int) async throws {
-        let cluster = try await startDeclaredCluster(nodes: nodes, persistence: .none)
+        let cluster = try await startCluster(nodes: nodes, persistence: .none)
         let (redlock, _) = try Redlock.observed(cluster.urls) { ($0.quarantine, $0.fencing) = (.endless, true) }
         let lease = try await redlock.acquire("resource", ttl: Self.ttl)
         try await eventually("all nodes have the key") { !cluster.values(of: "resource").contains(nil) }
@@ -35,7 +35,7 @@ struct ReclaimTests {
             "r", "--shared r", "--permits 3 r", "r s", "--forever r", "--once 2030-01-01T03:00 r", "--fencing r",
         ])
     func kinds(lock: String) async throws {
-        let cluster = try await startDeclaredCluster(nodes: 1, persistence: .none)
+        let cluster = try await startCluster(nodes: 1, persistence: .none)
         let job = try cluster.start(
             "exec $R run --node-timeout 10s --ttl 1h \(lock) -- sh -c 'echo started; exec sleep 600'")
         await job.skip(to: "started")
@@ -60,7 +60,7 @@ struct ReclaimTests {
 
     @Test("`redlock break` ends a lease during a quarantine")
     func broken() async throws {
-        let cluster = try await startDeclaredCluster(nodes: 1, persistence: .none)
+        let cluster = try await startCluster(nodes: 1, persistence: .none)
         let (redlock, _) = try Redlock.withQuarantine(cluster.urls)
         let lease = try await redlock.acquire("resource", ttl: Self.ttl)
         try await cluster.restart()
@@ -76,7 +76,7 @@ struct ReclaimTests {
     /// Slow: the holder looks where the address leads every few seconds.
     @Test("A holder leaves a deposed primary that goes on answering, and returns at the failback")
     func deposed() async throws {
-        let cluster = try await startDeclaredCluster(nodes: 2, persistence: .none)
+        let cluster = try await startCluster(nodes: 2, persistence: .none)
         let (address, spare) = (cluster.nodes[0], cluster.nodes[1])
         let (redlock, _) = try Redlock.withQuarantine([address.url])
         try await spare.follow(address)

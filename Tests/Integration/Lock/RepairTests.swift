@@ -39,14 +39,14 @@ struct RepairTests {
         #expect(!nodes.hasKey("resource"))
     }
 
-    @Test("A minority that lost its keys has them again after the next extension", arguments: Store.all)
-    func flushed(on store: Store) async throws {
+    @Test("A minority that lost the key has it again after the next extension", arguments: Store.all)
+    func deleted(on store: Store) async throws {
         let nodes = try await startNodes(on: store, hasOwnTime: true)
         let (redlock, events) = try nodes.observed { $0.nodeTimeout = Self.nodeTimeout }
         await events.nodesConnected(5)
         let lease = try await redlock.acquire("resource", ttl: .seconds(30))
         try await nodes.waitUntilAllHave("resource")
-        nodes[1].deleteAll()
+        nodes[1].delete("resource")
         try await lease.extend()
         await nodes.passTime(until: events) { $0.kind == .repaired && $0.node == nodes[1].name }
         #expect(Set(nodes.values(of: "resource")).count == 1)

@@ -122,7 +122,11 @@ struct StatusTests {
             node.command("ACL", "SETUSER", "looker", "on", ">p", "~lock:*", "~{lock:*", "&*", "+get", "+pttl", "+ping")
                 == .status("OK"))
         node.command("CONFIG", "RESETSTAT")
-        let redlock = try Redlock.forTest(["redis://looker:p@127.0.0.1:\(node.port)"])
+        let url = "redis://looker:p@127.0.0.1:\(node.port)"
+        try await cluster.expect("$R status $LOOK --node \(url) lock:r")
+        // Unlike that command, a `Redlock` can also acquire locks, so it rejects a node whose restarts it cannot detect.
+        node.command("ACL", "SETUSER", "looker", "+info")
+        let redlock = try Redlock.forTest([url])
         let status = try await redlock.status(of: "lock:r")
         #expect(status.state == .held)
         #expect(status.waiters.isEmpty)
@@ -138,7 +142,7 @@ struct StatusTests {
         }
         // Without that permission, the node says so.
         node.command("ACL", "SETUSER", "looker", "-get")
-        let blind = try Redlock.forTest(["redis://looker:p@127.0.0.1:\(node.port)"])
+        let blind = try Redlock.forTest([url])
         let failure = try await blind.status(of: "lock:r").nodes[0].failure
         #expect(failure?.kind == .errorReply)
         #expect(failure?.detail.contains("NOPERM") == true)

@@ -162,7 +162,7 @@ struct WaitQueueTests {
             try await lease.extend()
             await lease.release()
         }
-        #expect(cluster.nodes[0].command("DBSIZE") == .integer(0))
+        #expect(RedisNode(server: cluster.nodes[0]).keyCount == 0)
         await redlock.shutdown()
     }
 

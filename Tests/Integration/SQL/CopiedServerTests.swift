@@ -23,7 +23,7 @@ struct CopiedServerTests {
 
     @Test("A delayed replica gives no locks, and is quarantined after its promotion", arguments: SQLStore.allCases)
     func delayedReplica(on store: SQLStore) async throws {
-        let primary = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin"])).declaredEmpty()
+        let primary = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin"]))
         #expect(try await Redlock.firstAnswer(of: primary.url) == "granted")
         let replica = try await primary.standby()
         let delay = store(
@@ -42,7 +42,6 @@ struct CopiedServerTests {
     @Test("A former primary is quarantined after `pg_rewind`, which takes its last locks away")
     func rewound() async throws {
         let old = try await PostgreSQLServer.start(settings: ["-c", "wal_log_hints=on", "-c", "wal_keep_size=64MB"])
-            .declaredEmpty()
         #expect(try await Redlock.firstAnswer(of: old.url) == "granted")
         let new = try await onOwnThread { try old.startedStandby() }
         try new.promote()
@@ -58,7 +57,7 @@ struct CopiedServerTests {
     #if MySQL
     @Test("A clone of a MySQL server is quarantined", .enabled(if: MySQLServer.Product.mySQL.isInstalled))
     func clone() async throws {
-        let source = try await MySQLServer.start(.mySQL, settings: ["--plugin-load-add=mysql_clone.so"]).declaredEmpty()
+        let source = try await MySQLServer.start(.mySQL, settings: ["--plugin-load-add=mysql_clone.so"])
         let target = try await MySQLServer.start(.mySQL)
         #expect(try await Redlock.firstAnswer(of: source.url) == "granted")
         try source.administrate("CLONE LOCAL DATA DIRECTORY = '\(source.process.folder)/backup'")
@@ -83,7 +82,7 @@ struct CopiedServerTests {
                     "--wsrep-cluster-address=gcomm://\(group)", "--wsrep-node-address=\(addresses[0])",
                     "--wsrep-provider-options=gmcast.listen_addr=tcp://\(addresses[0]);ist.recv_addr=\(addresses[1]);gcache.size=4M",
                     "--wsrep-sst-receive-address=\(addresses[2])",
-                ])
+                ], isInitialized: false)
         }
         let first = try await start(0, joining: "")
         let second = try await start(1, joining: "127.0.0.1:\(reserved[0].port)")

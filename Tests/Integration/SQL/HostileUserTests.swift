@@ -95,7 +95,7 @@ struct HostileUserTests {
 
     @Test("A client with an admin role refuses the table if another role can add or has added a trigger")
     func triggerPermission() async throws {
-        let server = try await Self.sharedServer().declaredEmpty()
+        let server = try await Self.sharedServer()
         let trigger = """
             SET ROLE poor; CREATE FUNCTION poor.code() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
             CREATE TRIGGER code BEFORE UPDATE ON public.redlock EXECUTE FUNCTION poor.code(); RESET ROLE
@@ -112,7 +112,7 @@ struct HostileUserTests {
 
     @Test("A role with CREATEDB and pg_monitor uses the database owner's table, unless it can run code")
     func codeOfAnyKind() async throws {
-        let server = try await Self.sharedServer().declaredEmpty()
+        let server = try await Self.sharedServer()
         try server.administrate(
             """
             ALTER DATABASE locks OWNER TO poor; ALTER TABLE redlock OWNER TO poor; ALTER ROLE client CREATEDB; GRANT pg_monitor TO client;
@@ -148,7 +148,7 @@ struct HostileUserTests {
 
     @Test("An untrusted role's function that shadows a PostgreSQL built-in is never called")
     func function() async throws {
-        let server = try await Self.sharedServer().declaredEmpty()
+        let server = try await Self.sharedServer()
         try server.administrate(
             """
             ALTER DATABASE locks SET search_path = public, pg_catalog; SET ROLE poor;
@@ -174,7 +174,7 @@ struct HostileUserTests {
     #if MySQL
     @Test("Admin statements that MariaDB denies to another user do not block new locks")
     func deniedStatements() async throws {
-        let server = try await MySQLServer.start(.mariaDB).declaredEmpty()
+        let server = try await MySQLServer.start(.mariaDB)
         for statement in ["STOP SLAVE", "RESET QUERY CACHE", "CHANGE MASTER TO MASTER_HEARTBEAT_PERIOD = 1"] {
             let client = ["mariadb", "--no-defaults", "-h127.0.0.1", "-P\(server.port)", "-upoor", "-psecret"]
             #expect(throws: (any Error).self) { try ServerProcess.run(client + ["-e", statement]) }

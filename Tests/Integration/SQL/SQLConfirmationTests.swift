@@ -12,7 +12,7 @@ struct SQLConfirmationTests {
         "Renewals count only if the server has never had a replica, which may have been promoted",
         arguments: [SQLStore.postgreSQL, .mariaDB], [false, true])
     func cutOff(on store: SQLStore, hasReplica: Bool) async throws {
-        let primary = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin"])).declaredEmpty()
+        let primary = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin"]))
         let standby = hasReplica ? try await primary.standby() : nil
         var link = LinkSettings(port: primary.port)
         link.serverSpeaksFirst = store == .mariaDB

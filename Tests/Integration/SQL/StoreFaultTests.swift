@@ -81,7 +81,7 @@ struct SQLFaultTests {
     /// Slow: each standby starts from a copy of its primary.
     @Test("A standby gives no locks, and is quarantined from voting after its promotion", arguments: SQLStore.allCases)
     func failover(on store: SQLStore) async throws {
-        let primary = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin"])).declaredEmpty()
+        let primary = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin"]))
         #expect(try await Redlock.firstAnswer(of: primary.url) == "granted")
         let standby = try await primary.standby()
         let (redlock, events) = try Redlock.withQuarantine([standby.url])

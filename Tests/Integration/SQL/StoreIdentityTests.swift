@@ -14,7 +14,7 @@ struct StoreIdentityTests {
         "A store that was declared empty grants at once, and a restart delays nobody and ends no lock",
         arguments: OtherStore.all)
     func restart(on store: OtherStore) async throws {
-        let server = try await store.start().declaredEmpty()
+        let server = try await store.start()
         let (redlock, events) = try Redlock.withQuarantine([server.url])
         let lease = try await redlock.acquire("held", ttl: .seconds(600))
         try await server.restart()
@@ -27,8 +27,8 @@ struct StoreIdentityTests {
 
     @Test("`init` declares no store empty if another of the nodes is in use", arguments: OtherStore.all)
     func besideUsedNode(on store: OtherStore) async throws {
-        let used = try await startDeclaredCluster(nodes: 1)
-        let server = try await store.start()
+        let used = try await startCluster(nodes: 1)
+        let server = try await store.start(isInitialized: false)
         try await used.expect("$R init --node '\(used.urls[0])' --node '\(server.url)'", exits: 69, saying: "in use")
         #expect(try await Redlock.firstAnswer(of: server.url).hasPrefix("quarantined"))
     }
@@ -36,7 +36,7 @@ struct StoreIdentityTests {
     @Test(
         "A store without a record is quarantined, and `init` is too late once it is in use", arguments: OtherStore.all)
     func withoutRecord(on store: OtherStore) async throws {
-        let server = try await store.start()
+        let server = try await store.start(isInitialized: false)
         #expect(try await Redlock.firstAnswer(of: server.url).contains("it is new, or has restarted without its data"))
         let run = try await Programs.run([
             Programs.redlock, "acquire", "--node-timeout", "10s", "--node", server.url, "r",
@@ -51,12 +51,12 @@ struct StoreIdentityTests {
         "After a restore and the documented command, the holder reclaims its lock and others wait",
         arguments: OtherStore.all)
     func restoredDisk(on store: OtherStore) async throws {
-        let server = try await store.start()
+        let server = try await store.start(isInitialized: false)
         server.kill()
         try server.backUp()
         try await server.start()
         // The backup lacks this record, so the holder notices the restore even if it renews before the command.
-        try await server.declaredEmpty()
+        try await initialize([server.url])
         let (redlock, events) = try Redlock.withQuarantine([server.url])
         let lease = try await redlock.acquire("held", ttl: .seconds(600))
         server.kill()
@@ -73,7 +73,7 @@ struct StoreIdentityTests {
 
     @Test("An administrator can make every client quarantine a server", arguments: OtherStore.all)
     func byHand(on store: OtherStore) async throws {
-        let server = try await store.start().declaredEmpty()
+        let server = try await store.start()
         let (redlock, events) = try Redlock.withQuarantine([server.url])
         #expect(await redlock.answer() == "granted")
         try server.declareRestored()
@@ -103,7 +103,7 @@ struct StoreIdentityTests {
 struct SQLIdentityTests {
     @Test("An application's DATABASE_URL can be pasted", arguments: SQLStore.allCases)
     func pasted(on store: SQLStore) async throws {
-        let server = try await store.start().declaredEmpty()
+        let server = try await store.start()
         let options = store(
             postgreSQL: [
                 "sslmode=disable&connect_timeout=10&pool_max_conns=5",
@@ -122,7 +122,7 @@ struct SQLIdentityTests {
     #if MySQL
     @Test("A held lock is refused even if the MariaDB table has system versioning")
     func versions() async throws {
-        let server = try await MySQLServer.start(.mariaDB).declaredEmpty()
+        let server = try await MySQLServer.start(.mariaDB)
         try server.administrate("ALTER TABLE redlock ADD SYSTEM VERSIONING")
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
         let holder = try Redlock.forTest([server.url])
@@ -134,7 +134,7 @@ struct SQLIdentityTests {
 
     @Test("MariaDB's result size limits do not affect locks, and read-only mode is reported")
     func settings() async throws {
-        let server = try await MySQLServer.start(.mariaDB).declaredEmpty()
+        let server = try await MySQLServer.start(.mariaDB)
         try server.administrate("SET GLOBAL sql_select_limit = 0, GLOBAL group_concat_max_len = 4")
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
         try server.administrate("SET GLOBAL tx_read_only = 1")
@@ -146,7 +146,7 @@ struct SQLIdentityTests {
         "An ordinary MySQL user gets locks on a promoted replica after quarantine, with its source still set",
         arguments: [MySQLServer.Product.mariaDB, .mySQL].filter(\.isInstalled))
     func writableReplica(of product: MySQLServer.Product) async throws {
-        let primary = try await MySQLServer.start(product, settings: ["--log-bin"]).declaredEmpty()
+        let primary = try await MySQLServer.start(product, settings: ["--log-bin"])
         #expect(try await Redlock.firstAnswer(of: primary.url, quarantine: .seconds(1)) == "granted")
         let replica = try await primary.standby()
         #expect(try await Redlock.firstAnswer(of: replica.url).contains("it is a replica"))
@@ -171,7 +171,6 @@ struct PostgreSQLIdentityTests {
     @Test("A standby that never had a connection to its primary is quarantined after its promotion")
     func archive() async throws {
         let primary = try await PostgreSQLServer.start()
-        #expect(try await CLI.run(["init", "--node", primary.url]).status == .exited(0))
         let standby = try await onOwnThread { try primary.startedStandby(isStreaming: false) }
         try standby.promote()
         #expect(try await Redlock.firstAnswer(of: standby.url).contains(replaced))
@@ -190,9 +189,9 @@ struct PostgreSQLIdentityTests {
 
     @Test("A PostgreSQL server grants locks even if its WAL functions are unavailable")
     func withoutWAL() async throws {
-        let server = try await PostgreSQLServer.start()
+        let server = try await PostgreSQLServer.start(isInitialized: false)
         try server.administrate("ALTER FUNCTION pg_catalog.pg_current_wal_lsn RENAME TO refused")
-        try await server.declaredEmpty()
+        try await initialize([server.url])
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
     }
 
@@ -205,7 +204,7 @@ struct PostgreSQLIdentityTests {
 
     @Test("A table that is restored from a dump is quarantined, also by a client that is connected")
     func dump() async throws {
-        let server = try await PostgreSQLServer.start().declaredEmpty()
+        let server = try await PostgreSQLServer.start()
         let (redlock, _) = try Redlock.withQuarantine([server.url])
         #expect(await redlock.answer() == "granted")
         try server.administrate(
@@ -254,6 +253,7 @@ struct EtcdIdentityTests {
     @Test("Two URLs of one etcd cluster have one vote, and a URL that mixes two clusters is refused")
     func members() async throws {
         let members = try await onOwnThread { try EtcdServer.startedMembers(2) }
+        try await initialize([members[0].url])
         let (redlock, events) = try Redlock.observed(members.map(\.url))
         await events.nodesConnected(2)
         #expect(await redlock.health.voting == 1)
@@ -268,7 +268,7 @@ struct EtcdIdentityTests {
     @Test("A lock survives a hang of any one member of its etcd cluster")
     func hungMember() async throws {
         let members = try await onOwnThread { try EtcdServer.startedMembers(3) }
-        try await members[0].declaredEmpty()
+        try await initialize([members[0].url])
         let url = "etcd://" + members.map(\.name).joined(separator: ",")
         let (redlock, events) = try Redlock.observed([url]) { $0.nodeTimeout = .milliseconds(250) }
         let lease = try await redlock.acquire("held", ttl: .seconds(600), waitingUpTo: .seconds(60))
@@ -288,7 +288,7 @@ struct EtcdIdentityTests {
 
     @Test("redlock doctor reports a database that is full")
     func full() async throws {
-        let server = try await EtcdServer.start().declaredEmpty()
+        let server = try await EtcdServer.start()
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
         server.refuse(.outOfMemory)
         let doctor = try await CLI.run(["doctor", "--timeout", "20s", "--node", server.url])

@@ -23,7 +23,8 @@ struct OtherStoreTests {
     @Test("Of fifty contenders one gets the lock, in each race", arguments: OtherStore.all)
     func races(on store: OtherStore) async throws {
         let server = try await store.start()
-        let contenders = try (0..<50).map { _ in try Redlock.observed([server.url]) }
+        // No attempt may outlast the quarantine, and this load can take over 3 s on a busy machine.
+        let contenders = try (0..<50).map { _ in try Redlock.withQuarantine([server.url]) }
         for (_, events) in contenders { await events.nodesConnected(1) }
         for race in 1...(isThorough ? 30 : 5) {
             let leases = try await withThrowingTaskGroup(of: Lease?.self) { group in
@@ -239,10 +240,10 @@ struct SQLNodeTests {
 
     @Test("init repairs an emptied table, which then has the quarantine of a restore", arguments: SQLStore.allCases)
     func emptiedTable(on store: SQLStore) async throws {
-        let server = try await store.start().declaredEmpty()
+        let server = try await store.start()
         try server.administrate("DELETE FROM redlock")
         #expect(try await Redlock.firstAnswer(of: server.url).contains("`redlock init` repairs it"))
-        try await server.declaredEmpty()
+        #expect(try await CLI.run(["init", "--node", server.url]).status == .exited(0))
         #expect(try server.administrate("SELECT holder FROM redlock") == "restored")
         #expect(try await Redlock.firstAnswer(of: server.url).hasPrefix("quarantined"))
     }

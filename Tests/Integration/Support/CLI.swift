@@ -1,4 +1,4 @@
-/// Runs the `redlock` command with the options that the servers of a test need: they have just started, and a busy machine may delay them.
+/// Runs the `redlock` command with longer timeouts, because a busy machine may delay the servers of a test.
 ///
 /// A test's own options come later on the line, so they win. For a test of the defaults, run ``Programs/redlock`` itself.
 enum CLI {
@@ -30,8 +30,8 @@ enum CLI {
     private static func testOptions(of subcommand: String) -> [String] {
         switch subcommand {
         case "run", "acquire", "extend", "release":
-            ["--quarantine", "off", "--node-timeout", "10s", "--connect-timeout", "40s"]
-        case "doctor": ["--quarantine", "off", "--node-timeout", "1m", "--timeout", "30s"]
+            ["--node-timeout", "10s", "--connect-timeout", "40s"]
+        case "doctor": ["--node-timeout", "1m", "--timeout", "30s"]
         case "status", "list", "break": ["--timeout", "30s"]
         default: []
         }

@@ -3,8 +3,8 @@ import RedlockServers
 import Testing
 
 extension LocalCluster {
-    /// Starts a line of bash with these nodes in REDLOCK_NODES. `$R` is the command. `$RUN` and `$ACQUIRE` have the options that the
-    /// servers of a test need, and so has `$LOOK` for subcommands that acquire no lock.
+    /// Starts a line of bash with these nodes in REDLOCK_NODES. `$R` is the command. `$RUN` and `$ACQUIRE` have the longer
+    /// timeouts of ``CLI``, and so has `$LOOK` for subcommands that acquire no lock.
     func start(_ script: String) throws -> Conversation {
         try Conversation([
             "env", "--default-signal", "REDLOCK_NODES=\(urls.joined(separator: ","))", "R=\(Programs.redlock)",

@@ -10,8 +10,14 @@ import RedlockTestSupport
 // MARK: - As a node of a test
 
 extension EtcdServer: StoreServer {
-    static func start(keepsKeys: Bool = true, settings: [String] = []) async throws -> EtcdServer {
-        try await onOwnThread { Result { try EtcdServer.started(keepsKeys: keepsKeys, settings: settings) } }.get()
+    static func start(keepsKeys: Bool = true, settings: [String] = [], isInitialized: Bool = true) async throws
+        -> EtcdServer
+    {
+        let server = try await onOwnThread {
+            Result { try EtcdServer.started(keepsKeys: keepsKeys, settings: settings) }
+        }.get()
+        if isInitialized { try await initialize([server.url]) }
+        return server
     }
 
     /// Carries out operations in one transaction. Returns the responses; nil if the server does not answer.

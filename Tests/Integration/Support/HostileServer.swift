@@ -1,4 +1,5 @@
 import Dispatch
+import RedlockCore
 import RedlockHost
 import RedlockPlatform
 import RedlockServers
@@ -194,14 +195,14 @@ final class HostileServer: Sendable {
                 }
             case .reports(let number):
                 for command in commands(text) {
-                    let answer = command.contains(":fencing\r\n") ? "*2\r\n$3\r\nlow\r\n:\(number)\r\n" : "+OK\r\n"
+                    let answer =
+                        command.contains(":fencing\r\n")
+                        ? "*2\r\n$3\r\nlow\r\n:\(number)\r\n" : healthyAnswer(to: command, port: port)
                     guard send(answer, to: connection) else { return }
                 }
             case .grantsAndRaves:
-                for command in commands(text) {
-                    let answer = command.contains("\r\nSET\r\n") ? "+OK\r\n\u{0}\u{1}" : "+OK\r\n"
-                    guard send(answer, to: connection) else { return }
-                }
+                let answers = commands(text).map { healthyAnswer(to: $0, port: port) }.joined()
+                guard send(answers + (text.contains("\r\nSET\r\n") ? "\u{0}\u{1}" : ""), to: connection) else { return }
             case .floods:
                 guard send("$536870912\r\n", to: connection) else { return }
                 let chunk = String(repeating: "x", count: 65_536)
@@ -209,6 +210,19 @@ final class HostileServer: Sendable {
                 return
             }
         }
+    }
+
+    /// The answer of an initialized server that grants everything. The port serves as its run ID.
+    private static func healthyAnswer(to command: Substring, port: UInt16) -> String {
+        func bulk(_ text: String) -> String { "$\(text.utf8.count)\r\n\(text)\r\n" }
+        if command.contains("\r\nINFO\r\n") { return bulk("run_id:\(port)\r\nrole:master\r\nconnected_slaves:0\r\n") }
+        if command.contains("\r\nTIME\r\n") {
+            var now = timeval()
+            unsafe gettimeofday(&now, nil)
+            return "*2\r\n" + bulk("\(now.tv_sec)") + bulk("\(now.tv_usec)")
+        }
+        guard command.contains(NodeRecord.name) else { return "+OK\r\n" }
+        return bulk(NodeRecord(incarnation: "\(port)", id: 1, cause: .declaredEmpty).description)
     }
 
     /// A command begins with * and a number. No command of ours contains that anywhere else.

@@ -4,16 +4,18 @@ import RedlockTestSupport
 
 extension MySQLServer: SQLTestServer {
     static func start(
-        _ product: Product, keepsKeys: Bool = true, settings: [String] = []
+        _ product: Product, keepsKeys: Bool = true, settings: [String] = [], isInitialized: Bool = true
     ) async throws -> MySQLServer {
-        try await onOwnThread {
+        let server = try await onOwnThread {
             Result { try MySQLServer.started(product, keepsKeys: keepsKeys, settings: settings) }
         }.get()
+        if isInitialized { try await initialize([server.url]) }
+        return server
     }
 
     /// Both begin with the data of the template.
     func standby() async throws -> any SQLTestServer {
-        let server = try await Self.start(product, settings: ["--read-only"])
+        let server = try await Self.start(product, settings: ["--read-only"], isInitialized: false)
         try server.administrate(
             product(
                 mariaDB: """

@@ -35,18 +35,23 @@ enum OtherStore: Sendable, CustomTestStringConvertible {
 
     /// Starts a server that speaks TLS.
     func start(certificate: String, key: String) async throws -> any StoreServer {
+        let server: any StoreServer
         switch self {
         #if PostgreSQL || MySQL
         case .sql(let store):
-            return try await store.start(
+            server = try await store.start(
                 settings: store(
                     postgreSQL: ["-c", "ssl=on", "-c", "ssl_cert_file=\(certificate)", "-c", "ssl_key_file=\(key)"],
-                    mariaDB: ["--ssl-cert=\(certificate)", "--ssl-key=\(key)"]))
+                    mariaDB: ["--ssl-cert=\(certificate)", "--ssl-key=\(key)"]), isInitialized: false)
         #endif
         #if Etcd
-        case .etcd: return try await EtcdServer.start(settings: ["--cert-file=\(certificate)", "--key-file=\(key)"])
+        case .etcd:
+            server = try await EtcdServer.start(
+                settings: ["--cert-file=\(certificate)", "--key-file=\(key)"], isInitialized: false)
         #endif
         }
+        try await initialize(["\(server.url)?accept-any-certificate=unsafe"])
+        return server
     }
 
     /// MySQL makes itself a certificate unless it is told not to.
@@ -57,13 +62,13 @@ enum OtherStore: Sendable, CustomTestStringConvertible {
         return try await start()
     }
 
-    func start() async throws -> any StoreServer {
+    func start(isInitialized: Bool = true) async throws -> any StoreServer {
         switch self {
         #if PostgreSQL || MySQL
-        case .sql(let store): return try await store.start()
+        case .sql(let store): return try await store.start(isInitialized: isInitialized)
         #endif
         #if Etcd
-        case .etcd: return try await EtcdServer.start()
+        case .etcd: return try await EtcdServer.start(isInitialized: isInitialized)
         #endif
         }
     }

@@ -4,9 +4,15 @@ import RedlockSQL
 import RedlockTestSupport
 
 extension PostgreSQLServer: SQLTestServer {
-    static func start(keepsKeys: Bool = true, settings: [String] = []) async throws -> PostgreSQLServer {
-        try await onOwnThread { Result { try PostgreSQLServer.started(keepsKeys: keepsKeys, settings: settings) } }
-            .get()
+    static func start(keepsKeys: Bool = true, settings: [String] = [], isInitialized: Bool = true) async throws
+        -> PostgreSQLServer
+    {
+        let server = try await onOwnThread {
+            Result { try PostgreSQLServer.started(keepsKeys: keepsKeys, settings: settings) }
+        }
+        .get()
+        if isInitialized { try await initialize([server.url]) }
+        return server
     }
 
     func standby() async throws -> any SQLTestServer {

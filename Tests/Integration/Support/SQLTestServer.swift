@@ -72,14 +72,14 @@ enum SQLStore: CaseIterable, Sendable, CustomTestStringConvertible {
     var testDescription: String { "on \(self)" }
 
     /// - Parameter settings: More settings, as on the command line of the server.
-    func start(settings: [String] = []) async throws -> any SQLTestServer {
+    func start(settings: [String] = [], isInitialized: Bool = true) async throws -> any SQLTestServer {
         switch self {
         #if PostgreSQL
-        case .postgreSQL: return try await PostgreSQLServer.start(settings: settings)
+        case .postgreSQL: return try await PostgreSQLServer.start(settings: settings, isInitialized: isInitialized)
         #endif
         #if MySQL
-        case .mariaDB: return try await MySQLServer.start(.mariaDB, settings: settings)
-        case .mySQL: return try await MySQLServer.start(.mySQL, settings: settings)
+        case .mariaDB: return try await MySQLServer.start(.mariaDB, settings: settings, isInitialized: isInitialized)
+        case .mySQL: return try await MySQLServer.start(.mySQL, settings: settings, isInitialized: isInitialized)
         #endif
         }
     }

@@ -25,7 +25,9 @@ final class TLSScene: Sendable {
         nodes: Int = 1, for subjects: String = "DNS:localhost,IP:127.0.0.1", days: Int = 30,
         _ adjust: @escaping @Sendable (inout LocalTLS) -> Void = { _ in }
     ) async throws -> TLSScene {
-        try await onOwnThread { try TLSScene(nodes: nodes, for: subjects, days: days, adjust) }
+        let scene = try await onOwnThread { try TLSScene(nodes: nodes, for: subjects, days: days, adjust) }
+        try await initialize(scene.cluster.urls)
+        return scene
     }
 
     var port: UInt16 { cluster.nodes[0].tlsPort! }

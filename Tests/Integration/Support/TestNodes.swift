@@ -50,7 +50,7 @@ enum Store: CaseIterable, Sendable, CustomTestStringConvertible {
 protocol TestNode: Sendable {
     /// Its name in votes and events.
     var name: String { get }
-    /// The number of keys; nil if the node does not answer.
+    /// The number of keys other than node records; nil if the node does not answer.
     var keyCount: Int? { get }
 
     /// The value of a lock's key; nil if there is none, or if the node does not answer.
@@ -85,16 +85,6 @@ protocol StoreServer: LocalServer, TestNode {
     func transactionCount() throws -> Int64?
     /// Sets the lower bound for the fencing tokens of locks that have none.
     func setLowWaterMark(to number: Int64)
-}
-
-extension StoreServer {
-    /// Runs `redlock init`, so that the server grants at once with the quarantine on.
-    @discardableResult
-    func declaredEmpty(urlOptions: String = "") async throws -> Self {
-        let outcome = try await CLI.run(["init", "--node", url + urlOptions])
-        try #require(outcome.status == .exited(0), "\(outcome.lines)")
-        return self
-    }
 }
 
 /// Why a server sets no key.
@@ -245,7 +235,7 @@ struct TestNodes: Sendable, RandomAccessCollection {
     }
 }
 
-/// Starts the nodes of one test. They keep every write, and were started a moment ago.
+/// Starts the nodes of one test. They keep every write, and grant at once.
 ///
 /// - Parameters:
 ///   - hasOwnTime: Whether nodes in memory have a clock of their own, which stands still outside of
@@ -262,7 +252,6 @@ func startNodes(
     case .memory:
         let clock = hasOwnTime ? ManualClock() : nil
         let nodes = InMemoryNodes(count, clock: clock, keepsKeys: keepsKeys)
-        for node in nodes { node.restart() }
         return TestNodes(nodes, clock: clock)
     #if PostgreSQL
     case .postgreSQL:
@@ -313,7 +302,8 @@ struct RedisNode: TestNode {
     var name: String { "127.0.0.1:\(server.tlsPort ?? server.port)" }
 
     var keyCount: Int? {
-        if case .integer(let count) = server.command("DBSIZE") { Int(count) } else { nil }
+        guard case .array(let keys) = server.command("KEYS", "*") else { return nil }
+        return keys.count { if case .string(let key) = $0 { !key.hasSuffix("redlock:node") } else { true } }
     }
 
     func value(of key: String) -> String? {

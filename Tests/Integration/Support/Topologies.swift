@@ -6,10 +6,16 @@ import RedlockTestSupport
 import Testing
 
 extension LocalShards {
-    static func start(shards: Int = 3, hasReplicas: Bool = false, nodeTimeout: Int = 600_000) async throws
+    static func start(
+        shards: Int = 3, hasReplicas: Bool = false, nodeTimeout: Int = 600_000, isInitialized: Bool = true
+    ) async throws
         -> LocalShards
     {
-        try await onOwnThread { try LocalShards(shards: shards, hasReplicas: hasReplicas, nodeTimeout: nodeTimeout) }
+        let cluster = try await onOwnThread {
+            try LocalShards(shards: shards, hasReplicas: hasReplicas, nodeTimeout: nodeTimeout)
+        }
+        if isInitialized { try await initialize([cluster.url]) }
+        return cluster
     }
 
     /// Runs a line of bash with one member in REDLOCK_NODES.
@@ -23,15 +29,12 @@ extension LocalShards {
         try await servers.start("REDLOCK_NODES=\(url); \(script)").expect(
             exit: code, parts, sourceLocation: sourceLocation)
     }
-
-    /// Declares the cluster empty for clients with the quarantine on.
-    func declareEmpty(partitions: Int = 1) async throws { try await expect("$R init --partitions \(partitions)") }
 }
 
 extension LocalSentinels {
     static func start(downAfter: Int = 600_000) async throws -> LocalSentinels {
         let set = try await onOwnThread { try LocalSentinels(downAfter: downAfter) }
-        set.servers.nodes[0].declareEmpty()
+        try await initialize([set.servers.urls[0]])
         return set
     }
 

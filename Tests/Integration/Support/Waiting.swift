@@ -6,18 +6,15 @@ import Testing
 
 /// Starts servers for one test. Starting them blocks, so it runs off the threads that tasks share.
 func startCluster(
-    nodes: Int = 5, persistence: LocalNode.Persistence = .everyWrite, options: [String] = [], by wire: Wire = .plain
+    nodes: Int = 5, persistence: LocalNode.Persistence = .everyWrite, options: [String] = [], by wire: Wire = .plain,
+    isInitialized: Bool = true
 ) async throws -> LocalCluster {
-    try await onOwnThread {
-        try LocalCluster(nodes: nodes, persistence: persistence, options: options, tls: wire.certificates)
+    let cluster = try await onOwnThread {
+        try LocalCluster(
+            nodes: nodes, persistence: persistence, options: ["--repl-diskless-sync-delay", "0"] + options,
+            tls: wire.certificates)
     }
-}
-
-/// Starts servers that grant at once with the quarantine on, as after `redlock init`.
-func startDeclaredCluster(nodes: Int, persistence: LocalNode.Persistence = .everyWrite) async throws -> LocalCluster {
-    let cluster = try await startCluster(
-        nodes: nodes, persistence: persistence, options: ["--repl-diskless-sync-delay", "0"])
-    for node in cluster.nodes { node.declareEmpty() }
+    if isInitialized { try await initialize(cluster.urls) }
     return cluster
 }
 
@@ -93,14 +90,11 @@ extension Redlock.Configuration.Quarantine {
 }
 
 extension Redlock.Configuration {
-    /// Settings for servers that just started, with timeouts so long that a busy machine does not make a healthy
-    /// node look faulty.
+    /// The default settings, with timeouts so long that a busy machine does not make a healthy node look faulty.
     static var forTest: Self {
         var configuration = Self()
         configuration.nodeTimeout = .seconds(10)
         configuration.connectTimeout = .seconds(10)
-        configuration.waitsForReconnect = false
-        configuration.quarantine = .off
         return configuration
     }
 
@@ -115,25 +109,15 @@ extension Redlock.Configuration {
 }
 
 extension Redlock {
-    /// The default settings, for servers that just started.
-    static func withoutQuarantine(_ nodes: [String]) throws -> Redlock {
-        var configuration = Configuration()
-        configuration.quarantine = .off
-        return try Redlock(nodes: nodes, configuration: configuration)
-    }
-
     static func forTest(_ nodes: [String]) throws -> Redlock {
         try Redlock(nodes: nodes, configuration: .forTest)
     }
 
-    /// A coordinator for tests with the quarantine on, and a recorder of its events.
+    /// A coordinator for tests with a fixed quarantine, and a recorder of its events.
     static func withQuarantine(_ nodes: [String], quarantine: Duration = .seconds(86_400)) throws -> (
         redlock: Redlock, events: EventRecorder
     ) {
-        try observed(nodes) {
-            $0.quarantine = .fixed(quarantine)
-            $0.waitsForReconnect = true
-        }
+        try observed(nodes) { $0.quarantine = .fixed(quarantine) }
     }
 
     /// A coordinator for tests, with a recorder of its events.

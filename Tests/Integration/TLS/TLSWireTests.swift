@@ -25,7 +25,11 @@ struct TLSWireTests {
 
         deinit { proxy.stop() }
 
-        static func start() async throws -> Network { try await onOwnThread { try Network() } }
+        static func start() async throws -> Network {
+            let network = try await onOwnThread { try Network() }
+            try await initialize(network.cluster.urls)
+            return network
+        }
 
         var url: String { cluster.tls!.url(port: proxy.ports[0]) }
     }

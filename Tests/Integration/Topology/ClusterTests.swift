@@ -14,7 +14,7 @@ struct ClusterTests {
 
     @Test("Every subcommand and every kind of lock works through any Redis Cluster member", arguments: [1, 12])
     func everything(partitions: Int) async throws {
-        let cluster = try await LocalShards.start()
+        let cluster = try await LocalShards.start(isInitialized: false)
         let hosts = cluster.servers.nodes.map { "127.0.0.1:\($0.port)" }
         try await cluster.expect(
             """
@@ -59,11 +59,15 @@ struct ClusterTests {
         let cluster = try await LocalShards.start(shards: 2)
         cluster.servers.onAll("ACL", "SETUSER", "blind", "on", ">secret", "~*", "&*", "+@all", "-info")
         for (prefix, key) in [("", "{redlock}r"), ("app:", "{redlock}app:r"), ("{app}:", "{app}:r")] {
+            try await initialize([cluster.url], keyPrefix: prefix)
             try cluster.owner(of: key).command("SET", key, "foreign", "EX", "3600")
             for node in cluster.servers.nodes {
-                try await cluster.expect(
-                    "$RUN --node redis://blind:secret@127.0.0.1:\(node.port) --key-prefix '\(prefix)' -n r -- true",
-                    exits: 75)
+                // Clients accept a user without INFO only with the quarantine off.
+                for options in [
+                    "--node \(node.url)", "--node redis://blind:secret@127.0.0.1:\(node.port) --quarantine off",
+                ] {
+                    try await cluster.expect("$RUN \(options) --key-prefix '\(prefix)' -n r -- true", exits: 75)
+                }
             }
         }
     }
@@ -71,7 +75,6 @@ struct ClusterTests {
     @Test("Holders renew while their slot moves, and new locks wait for the quarantine")
     func slotMoves() async throws {
         let cluster = try await LocalShards.start(shards: 2)
-        try await cluster.declareEmpty()
         let (redlock, events) = try Redlock.withQuarantine([cluster.url])
         var leases: [Lease] = []
         for (name, kind) in [("r", .exclusive), ("s", .shared), (["a", "b"], .exclusive)] as [(Resource, LockKind)] {
@@ -99,7 +102,6 @@ struct ClusterTests {
         arguments: ["planned", "killed", "hung"])
     func failover(how: String) async throws {
         let cluster = try await LocalShards.start(hasReplicas: true)
-        try await cluster.declareEmpty()
         let primary = try cluster.owner(of: "{redlock}")
         let replica = try #require(cluster.replica(of: primary))
         // A replica is listed once it has received a write.
@@ -144,16 +146,16 @@ struct ClusterTests {
             try cluster.owner(of: "{redlock}").command(
                 "CLUSTER", "DELSLOTS", "\(KeySpace(prefix: Array("{redlock}".utf8)).slot)")
         }
-        _ = try? await redlock.withLock("r") { _ in }
+        async let _ = redlock.withLock("r") { _ in }
         await events.wait { $0.kind == .nodeDisconnected && $0.reason.contains(reply) }
         await redlock.shutdown()
     }
 
     @Test("Partitions share the shards, and a shard that fails delays only its own")
     func partitions() async throws {
-        let cluster = try await LocalShards.start()
+        let cluster = try await LocalShards.start(isInitialized: false)
         cluster.servers.onAll("CONFIG", "SET", "cluster-require-full-coverage", "no")
-        try await cluster.declareEmpty(partitions: 12)
+        try await cluster.expect("$R init --partitions 12")
         #expect(
             cluster.servers.nodes.map { $0.command("KEYS", "*redlock:node").map { "\($0)".count { $0 == "{" } } } == [
                 4, 4, 4,
@@ -183,9 +185,10 @@ struct ClusterTests {
         "A client with a different partition count is refused, and status and doctor do not set the count",
         arguments: [(1, 12), (12, 1), (6, 12)])
     func otherCount(first: Int, second: Int) async throws {
-        let cluster = try await LocalShards.start(shards: 2)
+        let cluster = try await LocalShards.start(shards: 2, isInitialized: false)
         try await cluster.expect(
-            "$R status $LOOK --partitions 7 r; $R doctor --partitions 7; $RUN --partitions \(first) r -- true")
+            "$R status $LOOK --partitions 7 r; $R doctor --partitions 7; $R init --partitions \(first) && $RUN --partitions \(first) r -- true"
+        )
         for line in ["$RUN -n", "$R status $LOOK"] {
             try await cluster.expect(
                 "\(line) --partitions \(second) r \(line.hasPrefix("$RUN") ? "-- true" : "")", exits: 69,
@@ -199,9 +202,7 @@ struct ClusterTests {
     @Test("The first client after a slot has moved waits, however old the new owner is", arguments: [false, true])
     func firstAfterMove(losesKeys: Bool) async throws {
         let cluster = try await LocalShards.start(shards: 2)
-        try await eventually("the first quarantine is over") {
-            try await Redlock.firstAnswer(of: cluster.url, quarantine: .seconds(2)) == "granted"
-        }
+        #expect(try await Redlock.firstAnswer(of: cluster.url, quarantine: .seconds(2)) == "granted")
         if losesKeys { try cluster.owner(of: "{redlock}").command("DEL", "{redlock}redlock:node") }
         try await onOwnThread { try cluster.beginToMove(slotOf: "{redlock}")() }
         #expect(try await Redlock.firstAnswer(of: cluster.url, quarantine: .seconds(2)).hasPrefix("quarantined"))
@@ -243,6 +244,7 @@ struct ClusterTests {
             }
         }
         let authority = try #require(cluster.servers.tls).authority
+        try await initialize(["rediss://localhost:\(try #require(cluster.servers.nodes[0].tlsPort))?ca=\(authority)"])
         for port in cluster.servers.nodes.compactMap(\.tlsPort) {
             try await cluster.expect("$RUN --node rediss://localhost:\(port) --tls-ca \(authority) r -- true")
         }

@@ -9,11 +9,8 @@ import Testing
 struct FailoverServiceTests {
     @Test("Requests that do not wait for a holder are granted after a restart or a flush", arguments: [false, true])
     func noFailedRequest(isFlush: Bool) async throws {
-        let cluster = try await startDeclaredCluster(nodes: 1, persistence: .none)
-        let (redlock, events) = try Redlock.observed(cluster.urls) {
-            $0.quarantine = .automatic
-            $0.waitsForReconnect = true
-        }
+        let cluster = try await startCluster(nodes: 1, persistence: .none)
+        let (redlock, events) = try Redlock.observed(cluster.urls)
         try await redlock.withLock("before") { _ in }
         if isFlush { cluster.nodes[0].command("FLUSHALL") } else { cluster.nodes[0].kill() }
         try await withThrowingDiscardingTaskGroup { group in
@@ -33,7 +30,7 @@ struct FailoverServiceTests {
 
     @Test("A release that the server has lost is repeated, so that its name is free after the quarantine")
     func lostRelease() async throws {
-        let cluster = try await startDeclaredCluster(nodes: 1, persistence: .none)
+        let cluster = try await startCluster(nodes: 1, persistence: .none)
         let (redlock, _) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
         try await redlock.withLock("hot", ttl: .seconds(3_600)) { _ in _ = cluster.nodes[0].command("SAVE") }
         try await RedisNode(server: cluster.nodes[0]).restart()
@@ -43,7 +40,7 @@ struct FailoverServiceTests {
 
     @Test("A holder keeps its lock if a flushed server refuses writes for longer than the quarantine")
     func refusedWrites() async throws {
-        let cluster = try await startDeclaredCluster(nodes: 1)
+        let cluster = try await startCluster(nodes: 1)
         let (redlock, events) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
         try await redlock.withLock("job", ttl: .seconds(30)) { _ in
             cluster.nodes[0].command("FLUSHALL")
@@ -58,7 +55,7 @@ struct FailoverServiceTests {
 
     @Test("An idle client waits for a full quarantine after a new server starts to accept writes")
     func idleWhileWritesAreRefused() async throws {
-        let cluster = try await startCluster(nodes: 1)
+        let cluster = try await startCluster(nodes: 1, isInitialized: false)
         cluster.nodes[0].command("CONFIG", "SET", "min-replicas-to-write", "1")
         let (redlock, events) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
         await events.wait(for: .nodeQuarantineEnded)
@@ -70,7 +67,7 @@ struct FailoverServiceTests {
 
     @Test("A holder on a server without replicas needs no new connection")
     func noNewConnections() async throws {
-        let cluster = try await startDeclaredCluster(nodes: 1)
+        let cluster = try await startCluster(nodes: 1)
         let (redlock, events) = try Redlock.withQuarantine(cluster.urls)
         try await redlock.withLock("job", ttl: .seconds(12)) { _ in
             cluster.nodes[0].command("CONFIG", "SET", "maxclients", "1")
@@ -82,7 +79,7 @@ struct FailoverServiceTests {
 
     @Test("The command that the doctor suggests starts the quarantine of a restarted, unused node")
     func unnoticedRestart() async throws {
-        let cluster = try await startDeclaredCluster(nodes: 3)
+        let cluster = try await startCluster(nodes: 3)
         try await RedisNode(server: cluster.nodes[0]).restart()
         let doctor = "$R doctor --timeout 30s || true"
         try await cluster.expect(doctor, saying: "redlock run any -- true")
@@ -92,7 +89,7 @@ struct FailoverServiceTests {
 
     @Test("A job waits until a new server's quarantine ends, and a long TTL does not lengthen later ones")
     func longLock() async throws {
-        let cluster = try await startCluster(nodes: 1)
+        let cluster = try await startCluster(nodes: 1, isInitialized: false)
         try await cluster.expect("$R acquire --ttl 30m -n deploy", saying: "it is new", ".1800000.")
         try await RedisNode(server: cluster.nodes[0]).restart()
         try await cluster.start("exec $R run -n other -- true").skip(to: "a flush; 3")

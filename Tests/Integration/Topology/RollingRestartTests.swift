@@ -5,7 +5,7 @@ import Testing
 
 @testable import RedlockIntegrationSupport
 
-/// Restarts four of five unused nodes in turn while the fifth is down, beside a running job and a client with the default settings.
+/// Restarts four of five initialized nodes in turn while the fifth is down, beside a running job and a client with the default settings.
 struct RollingRestart {
     private static let downtime = Duration.seconds(2)
     /// Longer than the quarantine of 3 s, and much shorter than the recovery of 36 s.
@@ -19,7 +19,7 @@ struct RollingRestart {
     func run() async throws {
         let job = try Conversation([
             "env", "R=\(Programs.redlock)", "REDLOCK_NODES=\(urls.joined(separator: ","))", "sh", "-c",
-            "$R init && exec $R run job -- sh -c 'echo working; read line; echo finished'",
+            "exec $R run job -- sh -c 'echo working; read line; echo finished'",
         ])
         await job.skip(to: "working")
         try await stop(4)

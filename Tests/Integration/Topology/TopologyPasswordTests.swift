@@ -26,7 +26,6 @@ struct TopologyPasswordTests {
     @Test("With a password, a holder renews during and after the migration of its slot")
     func slotMoves() async throws {
         let cluster = try await LocalShards.start(shards: 2)
-        try await cluster.declareEmpty()
         let (redlock, lease) = try await hold(at: cluster.url, on: cluster.servers)
         let finish = try await onOwnThread { try cluster.beginToMove(slotOf: "{redlock}") }
         try await lease.extend()
@@ -39,7 +38,6 @@ struct TopologyPasswordTests {
     @Test("With a password, a holder follows a Redis Cluster failover")
     func cluster() async throws {
         let cluster = try await LocalShards.start(hasReplicas: true)
-        try await cluster.declareEmpty()
         let replica = try #require(cluster.replica(of: cluster.owner(of: "{redlock}")))
         let (redlock, lease) = try await hold(at: cluster.url, on: cluster.servers)
         replica.command("CLUSTER", "FAILOVER")
