@@ -31,6 +31,7 @@ struct Bench: Sendable {
         let cluster =
             options.nodes.isEmpty
             ? try LocalCluster(nodes: BenchOptions.ownNodes, persistence: .none, tls: tls) : nil
+        for node in cluster?.nodes ?? [] { node.declareEmpty() }
         let urls = cluster?.urls ?? options.nodes
         do {
             site = Site(
@@ -46,7 +47,7 @@ struct Bench: Sendable {
         signal(SIGPIPE, SIG_IGN)
     }
 
-    /// Measures. If cancelled, it stops after the current measurement. It leaves no key, and no server that it
+    /// Measures. If cancelled, it stops after the current measurement. It leaves no lock, and no server that it
     /// started.
     func run() async throws -> BenchReport {
         defer { site.cluster?.stop() }
@@ -161,8 +162,8 @@ extension Bench {
         let callers = callers(of: benchCase)
         let redlock =
             benchCase == .inMemory
-            ? try Redlock(nodes: InMemoryNodes(urls.count), configuration: .measuring)
-            : try Redlock(nodes: urls, configuration: benchCase.hasOneNode ? Redlock.Configuration() : .measuring)
+            ? try Redlock(nodes: InMemoryNodes(urls.count))
+            : try Redlock(nodes: urls)
         return try await withRedlock(redlock) { redlock in
             let baseline = try WireBaseline(
                 addresses, keyPrefix: "\(site.keyPrefix)baseline:", depth: callers.max() ?? 1)

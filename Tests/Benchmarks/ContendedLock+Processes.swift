@@ -54,7 +54,7 @@ extension ContendedLock {
             guard let resource = StandardInput.line() else { return 1 }
             var nodes: [String] = []
             while let node = StandardInput.line(), !node.isEmpty { nodes.append(node) }
-            let redlock = try Redlock(nodes: nodes, configuration: .measuring)
+            let redlock = try Redlock(nodes: nodes)
             let warmUp = Resource("\(resource):\(getpid())")
             await (try redlock.acquire(warmUp, ttl: ttl, waitingUpTo: LibraryLoad.wait, autoRenew: false)).release()
             put("ready")

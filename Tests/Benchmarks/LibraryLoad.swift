@@ -51,7 +51,7 @@ private struct LibraryLocks: Locking {
 
 /// Passes a coordinator to `body`, and shuts it down, however `body` ends.
 func withRedlock<Value: Sendable>(
-    _ nodes: [String], _ configuration: Redlock.Configuration = .measuring,
+    _ nodes: [String], _ configuration: Redlock.Configuration = Redlock.Configuration(),
     _ body: (Redlock) async throws -> Value
 ) async throws -> Value {
     try await withRedlock(try Redlock(nodes: nodes, configuration: configuration), body)
@@ -68,14 +68,4 @@ func withRedlock<Value: Sendable>(
     }
     await redlock.shutdown()
     return try outcome.get()
-}
-
-extension Redlock.Configuration {
-    /// The configuration for measurements. The servers of a bench keep no data on disk, so that the library is
-    /// measured and not the disk. With a quarantine, they would be quarantined from voting for a minute.
-    static var measuring: Redlock.Configuration {
-        var configuration = Redlock.Configuration()
-        configuration.quarantine = .off
-        return configuration
-    }
 }

@@ -13,7 +13,7 @@ struct MemoryUse: Sendable {
     private static let atOnce = 1_000
 
     func run() async throws -> MemoryFigures {
-        var configuration = Redlock.Configuration.measuring
+        var configuration = Redlock.Configuration()
         // No caller must retry during the measurement.
         configuration.retryDelay = .seconds(60)
         configuration.retryJitter = .seconds(60)

@@ -25,11 +25,14 @@ struct ShardUse {
     func run() async throws -> Result {
         let (cluster, single) = (try LocalShards(), try LocalCluster(nodes: 1, persistence: .none))
         defer { for servers in [cluster.servers, single] { servers.stop() } }
-        var configuration = Redlock.Configuration.measuring
+        single.nodes[0].declareEmpty()
+        var configuration = Redlock.Configuration()
         configuration.partitions = Self.partitions
         return try await withRedlock([cluster.url], configuration) { partitioned in
             try await withRedlock(single.urls) { plain in
                 let loads = [partitioned, plain].map { LibraryLoad(redlock: $0, keyPrefix: "shards:") }
+                // Wait until the quarantine of every partition has ended.
+                for load in loads { _ = try await load.run(callers: Self.callers, for: .milliseconds(50)) }
                 var cycles: [[Double]] = [[], []]
                 // Alternate, so that other load on the machine affects both equally.
                 for turn in 0..<2 * Self.turns {
