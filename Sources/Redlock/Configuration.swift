@@ -18,7 +18,7 @@ extension Redlock {
         public var quarantine = Quarantine.automatic
 
         /// The times unless the quarantine is fixed. The command, whose requests are all jobs, and experiments have others.
-        package var automaticQuarantine = QuarantineTimes.standard
+        package var automaticQuarantine = Settings.standard.quarantineTimes
 
         /// What `withLock`, `acquire` and their variants count as.
         package var workload = Workload.request
@@ -38,7 +38,7 @@ extension Redlock {
         /// If false, jumps go unnoticed, a missing key ends a lease at once only if a quorum reports it,
         /// and the order of waiters may be off by the difference between the nodes' clocks.
         /// docs/guarantees.md says how late a jump is noticed.
-        public var watchesClocks = true
+        public var watchesClocks = Settings.standard.watchesClocks
 
         /// How long a node may take to answer before it counts as late. Default 500 ms; 1 ms to 1 minute.
         ///
@@ -52,7 +52,7 @@ extension Redlock {
         ///
         /// The silence timeout is ten times this, and at least 3 s. If a node leaves a command unanswered for that
         /// long, the client closes the connection and connects again. It does so sooner if the node answers on a new connection.
-        public var nodeTimeout: Duration = .milliseconds(500)
+        public var nodeTimeout = Duration(Settings.standard.nodeTimeout)
 
         /// How long each try to connect and sign in may take. Default 2 s; 1 ms to 1 minute. A SQL server gets at least 10 s.
         ///
@@ -60,20 +60,17 @@ extension Redlock {
         /// end, requests wait this long for the nodes to come back; when nodes hang, 3 s longer. After that they fail at the end of their own wait.
         ///
         /// Keep it below the ``quarantine``: a holder whose try hangs cannot reach the next primary meanwhile.
-        public var connectTimeout: Duration = .seconds(2)
-
-        /// Whether requests wait for a reconnect. Tests with a very long connect timeout turn it off.
-        package var waitsForReconnect = true
+        public var connectTimeout = Duration(Settings.standard.connectTimeout)
 
         /// How much the clocks of this machine and the nodes may differ in rate, as a share of the TTL. Default 0.01;
         /// 0 to 0.5. The validity is shorter than the TTL by this share and 2 ms.
-        public var driftFactor: Double = 0.01
+        public var driftFactor = Double(Settings.standard.driftPartsPerMillion) / 1_000_000
 
         /// The pause after an attempt that too few nodes answered. Default 100 ms; 1 ms to 1 minute. Up to 100 ms are added at random.
-        public var retryDelay: Duration = .milliseconds(100)
+        public var retryDelay = Duration(Settings.standard.retryDelay)
 
         /// The longest random time that is added to ``retryDelay``. Default 100 ms; 0 to 1 minute.
-        package var retryJitter: Duration = .milliseconds(100)
+        package var retryJitter = Duration(Settings.standard.retryJitter)
 
         /// How long a waiting caller that gets no notification pauses before it asks the nodes again. Default 1 s; 1 ms to
         /// 1 hour. The pause is random: from this to 1.5 times this.
@@ -84,7 +81,7 @@ extension Redlock {
         ///
         /// If the nodes keep no wait queues, it is also the time after which tasks that hand a lock on among themselves pause
         /// for a ``retryDelay``, so that other processes get it.
-        public var fallbackDelay: Duration = .seconds(1)
+        public var fallbackDelay = Duration(Settings.standard.fallbackDelay)
 
         /// For `redlock-sim live`, whose scenarios must end after a given number of attempts. Nil for no limit.
         package var maximumAttempts: Int?
@@ -199,32 +196,26 @@ extension Redlock.Configuration {
     package static let nodeTimeoutLimits: ClosedRange<Duration> = .milliseconds(1) ... .seconds(60)
     package static let shortestMaximumHold = Duration.milliseconds(10)
 
-    /// Converts the settings to the parameters of the engine.
-    ///
-    /// - Throws: ``RedlockError`` with the code `invalidArgument`, which names the first value that breaks a rule.
-    func parameters(nodes: Int) throws(RedlockError) -> Parameters {
-        try checkRanges()
-        var parameters = Parameters(nodes: nodes)
-        parameters.nodeTimeout = Nanoseconds(nodeTimeout)
-        parameters.connectTimeout = Nanoseconds(connectTimeout)
-        // The timeout is long enough for a node that is only slow, and short enough for a network that drops packets. It must not cut a
-        // reclaim short.
-        parameters.silenceTimeout = max(Nanoseconds(nodeTimeout) * 10, QuarantineTimes.standard.shortest)
-        parameters.driftPartsPerMillion = Int64((driftFactor * 1_000_000).rounded(.up))
-        parameters.retryDelay = Nanoseconds(retryDelay)
-        parameters.retryJitter = Nanoseconds(retryJitter)
-        parameters.fallbackDelay = Nanoseconds(fallbackDelay)
-        parameters.lossMargin = lossMargin.map { Nanoseconds($0) }
-        parameters.reports = !observers.isEmpty
-        parameters.watchesClocks = watchesClocks
-        parameters.quarantines = quarantine != .off
-        parameters.quarantineTimes = quarantineTimes
-        parameters.reconnectWait = waitsForReconnect ? parameters.connectTimeout : .zero
-        return parameters
+    /// The settings in the units of the core. Check their ranges first.
+    package var settings: Settings {
+        var settings = Settings.standard
+        settings.nodeTimeout = Nanoseconds(nodeTimeout)
+        settings.connectTimeout = Nanoseconds(connectTimeout)
+        settings.driftPartsPerMillion = Int64((driftFactor * 1_000_000).rounded(.up))
+        settings.retryDelay = Nanoseconds(retryDelay)
+        settings.retryJitter = Nanoseconds(retryJitter)
+        settings.fallbackDelay = Nanoseconds(fallbackDelay)
+        settings.lossMargin = lossMargin.map { Nanoseconds($0) }
+        settings.watchesClocks = watchesClocks
+        settings.quarantines = quarantine != .off
+        settings.quarantineTimes = quarantineTimes
+        return settings
     }
 
     /// Checks the range of each value by itself.
-    private func checkRanges() throws(RedlockError) {
+    ///
+    /// - Throws: ``RedlockError`` with the code `invalidArgument`, which names the first value that breaks a rule.
+    func checkRanges() throws(RedlockError) {
         let minute = Duration.seconds(60)
         try check("nodeTimeout", value: nodeTimeout, in: Self.nodeTimeoutLimits)
         try check("connectTimeout", value: connectTimeout, in: .milliseconds(1)...minute)

@@ -23,7 +23,7 @@ internal import RedlockRedis
 /// each other. A primary with its replicas, a set of Sentinels or a whole cluster is one node. With one node, it is the plain lock on a single server.
 public final class Redlock: Sendable {
     /// The TTL of a lock unless its caller names another: 30 s. Its holder survives an outage of the nodes of about 20 s.
-    public static let defaultTTL = Duration.seconds(30)
+    public static let defaultTTL = Duration(Settings.defaultTTL)
 
     /// The settings that the instance was created with.
     public let configuration: Configuration
@@ -36,7 +36,7 @@ public final class Redlock: Sendable {
     /// The databases that hold the keys, one for each node: its endpoint and the number or name of the database.
     package let databases: [String]
 
-    /// See `Parameters.lists`.
+    /// See `Quorum.init(nodes:lists:)`.
     package let lists: [NodeSet]
     /// What each node can do; nil if all can do everything.
     private let stores: [Capabilities]?
@@ -96,23 +96,25 @@ public final class Redlock: Sendable {
     ///   - nodes: The nodes' names in messages.
     ///   - databases: See ``databases``.
     ///   - lists: The places of the nodes of the old and of the new list, while the list changes.
-    ///   - stores: What each node can do.
+    ///   - stores: What each node can do; nil for nodes in memory.
     ///   - time: The clocks of the instance.
     ///   - links: Makes the links to the nodes, in the order of their names.
     package init(
-        nodes: [String], databases: [String], lists: [NodeSet] = [], stores: [Capabilities] = [],
+        nodes: [String], databases: [String], lists: [NodeSet] = [], stores: [Capabilities]? = nil,
         hasChangingCredentials: Bool = false,
         configuration: Configuration,
         time: TimeSource = .machine,
         links: (EventLoop, _ partition: Int) -> ClientLinks
     ) throws(RedlockError) {
-        var parameters = try configuration.parameters(nodes: nodes.count)
-        parameters.lists = lists
-        parameters.adapt(to: stores)
+        try configuration.checkRanges()
+        var settings = configuration.settings
+        if case .manual = time { settings.awaitsReleaseRetries = false }
+        let stores = stores ?? nodes.map { _ in .memory }
+        let policy = Policy(settings, stores: stores, lists: lists)
         self.lists = lists
         self.hasChangingCredentials = hasChangingCredentials
-        self.stores = stores.allSatisfy { $0 == .redis } ? nil : stores
-        quorum = parameters.quorum
+        self.stores = stores.allSatisfy(\.hasAllModes) ? nil : stores
+        quorum = policy.quorum.least
         self.configuration = configuration
         self.nodes = nodes
         self.databases = databases
@@ -126,9 +128,8 @@ public final class Redlock: Sendable {
             for partition in 0..<configuration.partitions {
                 let loop = try EventLoop(time: time)
                 let links = links(loop, partition)
-                if links.confirmations == nil { parameters.confirmed = NodeSet() }
                 let names = isPartitioned ? nodes.map { "\($0)#\(partition)" } : nodes
-                let driver = Driver(links, nodes: names, loop: loop, parameters: parameters, observers: observers)
+                let driver = Driver(links, nodes: names, loop: loop, policy: policy, observers: observers)
                 try driver.start(connectingOnDemand: isPartitioned)
                 drivers.append(driver)
             }

@@ -55,7 +55,7 @@ package struct LockReport: Hashable, Sendable {
 
     /// - Parameters:
     ///   - keys: What each node says; nil for a node that did not answer.
-    ///   - lists: See ``Parameters/lists``.
+    ///   - lists: See ``Quorum/init(nodes:lists:)``.
     package init(_ keys: [KeyReport?], lists: [NodeSet] = []) {
         let quorum = Quorum(nodes: keys.count, lists: lists)
         let all = NodeSet(first: keys.count)

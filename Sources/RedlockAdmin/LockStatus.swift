@@ -139,7 +139,7 @@ public struct LockStatus: Hashable, Sendable {
 extension LockStatus {
     /// - Parameters:
     ///   - keys: What each node says, or why it says nothing.
-    ///   - lists: See `Parameters.lists`.
+    ///   - lists: See `Quorum.init(nodes:lists:)`.
     ///   - vote: Makes a vote of a node's failure.
     init(
         of resource: Resource, keys: [Result<KeyReport, Vote.Failure>], nodes names: [String], lists: [NodeSet],

@@ -25,17 +25,16 @@ struct DoctorArguments: Sendable {
         _ = try arguments.words(atMost: 0)
         var clients = Redlock.Configuration()
         clients.quarantine = try ClientOptions.quarantine(arguments)
-        var expected = Expectations()
-        expected.nodeTimeout = Nanoseconds(
-            try arguments.time("node-timeout", Redlock.Configuration.nodeTimeoutLimits) ?? clients.nodeTimeout)
-        expected.ttl = Nanoseconds(try ClientOptions.ttl(arguments))
-        expected.quarantines = clients.quarantine != .off
-        expected.quarantineTimes = clients.quarantineTimes
+        clients.nodeTimeout =
+            try arguments.time("node-timeout", Redlock.Configuration.nodeTimeoutLimits) ?? clients.nodeTimeout
         // A wrong node list is reported later, so that it hides no wrong option.
-        let addresses = (try? NodeOptions.addresses(arguments)) ?? []
-        let slowestDial = addresses.map(\.store.capabilities.shortestDialTimeout).reduce(.zero, max)
+        let stores = try? NodeOptions.addresses(arguments).map(\.store.capabilities)
+        var expected = Expectations()
+        expected.policy = Policy(clients.settings, stores: stores ?? [.redis])
+        expected.ttl = Nanoseconds(try ClientOptions.ttl(arguments))
         expected.timeout =
-            try arguments.time("timeout", Self.timeoutLimits).map { Nanoseconds($0) } ?? .seconds(10) + slowestDial
+            try arguments.time("timeout", Self.timeoutLimits).map { Nanoseconds($0) } ?? .seconds(10)
+            + expected.policy.slowDialAllowance
         let prefix = arguments.bytes("key-prefix")
         expected.knowsPrefix = prefix != nil
         // The key belongs to no client, so the trials change nothing.

@@ -55,7 +55,7 @@ struct AdminRequests: Sendable {
         var deadline: Instant { unanswered.subtracting(late).isEmpty ? patienceEnd : .distantFuture }
 
         mutating func record(_ vote: Vote, answer: Answer?, from node: Int, at context: borrowing Context) {
-            let timeout = context.parameters.nodeTimeout
+            let timeout = context.policy.nodeTimeout
             nodes[node].at = context.now
             guard !vote.isLate else {
                 late.insert(node)

@@ -25,12 +25,10 @@ package struct Engine: Sendable {
         case done
     }
 
-    package init(_ parameters: Parameters) {
-        precondition(
-            (1...Limits.nodes).contains(parameters.nodes), "1 to \(Limits.nodes) nodes, not \(parameters.nodes)")
-        policy = Policy(parameters)
-        reports = parameters.reports
-        nodes = Nodes(count: parameters.nodes, inFlightLimit: parameters.inFlightLimit)
+    package init(_ policy: Policy, reports: Bool = false) {
+        self.policy = policy
+        self.reports = reports
+        nodes = Nodes(count: policy.nodeCount, inFlightLimit: policy.inFlightLimit)
     }
 
     /// Returns an ID for a request that is about to be made; nil if ``Limits/locks`` requests are being served.
@@ -77,7 +75,7 @@ package struct Engine: Sendable {
         var effects = Effects(nodes: exchange(&nodes, with: Nodes(count: 0)), batch: batch)
         // Before the inputs, because they may answer commands from before a gain of the clock. Such answers say nothing
         // about the time after the gain.
-        if let wall, shutdown != .done, policy.parameters.watchesClocks,
+        if let wall, shutdown != .done, policy.watchesClocks,
             let gain = clocks.detectGain(wall: wall, at: effects.batch.context)
         {
             requests.recordClockGain(gain, effects: &effects)
@@ -268,7 +266,7 @@ extension Engine {
     /// - Parameter refusing: The nodes that have refused an ``AdminRequest/trialWrite``.
     package func health(at now: Instant, refusing: NodeSet = NodeSet()) -> Health {
         // Requests sit out a short quarantine, so it is no outage.
-        let soon = policy.parameters.quarantines ? now + policy.times.reaction : now
+        let soon = policy.quarantines ? now + policy.times.reaction : now
         let voting = nodes.voting(by: soon, at: Context(now: now, policy: policy)).subtracting(refusing)
         let quorum = nodes.grantQuorum(for: .request, at: soon, policy: policy)
         return Health(

@@ -56,7 +56,7 @@ struct AdminRequestTests {
             script.disconnect(1)
             let adminRequest = script.adminRequest(.read([key]))
             script.serve(0)
-            script.advance(by: .milliseconds(599))
+            script.advance(by: .milliseconds(2_999))
             #expect(script.answers(adminRequest) == nil)
             script.advance(by: .milliseconds(1))
             let answers = try #require(script.answers(adminRequest))
@@ -75,7 +75,7 @@ struct AdminRequestTests {
 
     @Test("a quarantined node still answers admin reads")
     func inQuarantine() throws {
-        try play(nodes: 1, connected: false, { $0.quarantines = true }) { script in
+        try play(nodes: 1, connected: false) { script in
             script.connected(0, .server(NodeFacts(name: "a", incarnation: "a")))
             #expect(script.inQuarantine == [0])
             let adminRequest = script.adminRequest(.read([key]))
@@ -91,7 +91,7 @@ struct AdminRequestTests {
             let adminRequest = script.adminRequest(.read([key]))
             script.connected(0)
             script.serve(0)
-            script.advance(by: .seconds(1))
+            script.advance(by: .seconds(2))
             let found = try reports(script, adminRequest)
             #expect(found == [KeyReport(), nil, nil])
         }

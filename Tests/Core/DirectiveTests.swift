@@ -16,7 +16,7 @@ struct DirectiveTests {
 
     @Test("Each step of a lock is reported to observers, and reports are off by default")
     func steps() {
-        #expect(!Parameters(nodes: 1).reports)
+        #expect(!Engine(Policy(nodes: 1)).reports)
         play(nodes: 1) { script in
             let lock = script.acquire(wallClock: 1)
             for answer in [Answer.tooLow(5), .granted] { script.reply(0, answer) }
@@ -59,10 +59,10 @@ struct DirectiveTests {
     @Test("A short process pause is not blamed for an outage")
     func unexplained() {
         play(nodes: 1) { script in
-            let lock = script.acquire()
-            script.pause(for: .milliseconds(170))
+            let lock = script.acquire(attempts: 1)
+            script.pause(for: .milliseconds(850))
             script.timer()
-            script.advance(by: .milliseconds(430))
+            script.advance(by: .milliseconds(2_150))
             #expect(script.refusal(of: lock).map { $0.pause == nil } == true)
         }
     }
@@ -85,7 +85,7 @@ struct DirectiveTests {
 
     @Test("A release is sent without a clock reading or server probe before it")
     func releaseAlone() {
-        play(nodes: 1, { ($0.watchesClocks, $0.quarantines) = (true, true) }) { script in
+        play(nodes: 1, checks: .scripted) { script in
             let lock = script.acquire()
             script.serve(0)
             script.pause(for: .seconds(2))
@@ -123,7 +123,7 @@ struct DirectiveTests {
     func unsentBytes(isShutDown: Bool) {
         play(nodes: 1) { script in
             if !isShutDown { script.acquire() }
-            script.pause(for: .seconds(3))
+            script.pause(for: script.policy.silenceTimeout)
             let directives = script.handle(isShutDown ? .shutdown : .timer())
             #expect(
                 directives.compactMap { if case .disconnect(_, _, let drops) = $0 { drops } else { nil } } == [

@@ -95,13 +95,10 @@ private struct Fuzzer {
         random = SplitMix64(seed: seed)
         self.areHonest = areHonest
         garbage = [2, 10, 40].randomElement(using: &random)!
-        var parameters = Parameters(nodes: Int.random(in: 1...7, using: &random))
-        parameters.reports = reports
-        parameters.retryDelay = .milliseconds(20)
-        parameters.retryJitter = .milliseconds(20)
-        parameters.silenceTimeout = .milliseconds(500)
-        if seed.isMultiple(of: 3) { parameters.inFlightLimit = 1...4 }
-        script = Script(parameters, seed: seed, at: location)
+        var settings = Settings.standard
+        if seed.isMultiple(of: 3) { settings.inFlightLimit = 1...4 }
+        let policy = Policy(settings, nodes: Int.random(in: 1...7, using: &random))
+        script = Script(policy, checks: .scripted, reports: reports, seed: seed, at: location)
     }
 
     mutating func run(steps: Int) {
@@ -144,13 +141,16 @@ private struct Fuzzer {
                 for node in 0..<script.nodeCount where !script.unanswered(node).isEmpty && chance(50) { answer(node) }
             }
         case 36..<37: adminRequest()
-        case 37..<80:
+        case 37..<42:
+            guard script.isConfirming(node) else { break }
+            if chance(80) { script.answerConfirmation(node) } else { script.refuseConfirmation(node) }
+        case 42..<80:
             for _ in 0..<Int.random(in: 1...10, using: &random) where !script.unanswered(node).isEmpty {
                 answer(node)
             }
-        case 80..<99: script.advance(by: .microseconds(Int64.random(in: 0..<5_000, using: &random)))
+        case 80..<99: script.advance(by: .microseconds(Int64.random(in: 0..<25_000, using: &random)))
         default:
-            script.pause(for: .milliseconds(Int64.random(in: 0..<(chance(20) ? 2_000 : 100), using: &random)))
+            script.pause(for: .milliseconds(Int64.random(in: 0..<(chance(20) ? 6_000 : 500), using: &random)))
             if chance(50) { script.timer() }
         }
     }
@@ -164,15 +164,15 @@ private struct Fuzzer {
 
     /// Short TTLs that expire during the run, and TTLs that outlast it.
     private mutating func ttl() -> Nanoseconds {
-        .milliseconds(Int64.random(in: chance(60) ? 5..<1_500 : 20_000..<60_000, using: &random))
+        .milliseconds(Int64.random(in: chance(60) ? 25..<7_500 : 100_000..<300_000, using: &random))
     }
 
     private mutating func acquire() {
         let name = Self.keys.randomElement(using: &random)!
         let lock = script.acquire(
-            name, ttl: ttl(), wait: chance(30) ? .zero : .milliseconds(Int64.random(in: 1..<800, using: &random)),
+            name, ttl: ttl(), wait: chance(30) ? .zero : .milliseconds(Int64.random(in: 1..<4_000, using: &random)),
             attempts: chance(20) ? Int.random(in: 1...3, using: &random) : nil, autoRenew: chance(50),
-            maximumHold: chance(20) ? .milliseconds(Int64.random(in: 10..<3_000, using: &random)) : nil,
+            maximumHold: chance(20) ? .milliseconds(Int64.random(in: 10..<15_000, using: &random)) : nil,
             wallClock: chance(50) ? Int64.random(in: 1_000_000..<2_000_000, using: &random) : nil)
         key[lock] = name
         waiting.append(lock)
@@ -300,14 +300,7 @@ private struct Fuzzer {
         for lock in held { release(lock) }
         listen()
         for lock in held { release(lock) }
-        for _ in 0..<40 {
-            for node in 0..<script.nodeCount {
-                if script.connection(node) != nil, !script.isUp(node) { script.connected(node) }
-                script.listening(node)
-                script.serve(node)
-            }
-            script.advance(by: .milliseconds(50))
-        }
+        script.run(for: .seconds(10))
         listen()
         for node in 0..<script.nodeCount where !script.keys(node).isEmpty {
             script.complain("node \(node) still holds a key")

@@ -68,7 +68,7 @@ struct PreconditionTests {
         all["has no first"] = { _ = $0.session.takeAnswered(at: $0.batch.context) }
         all["has no element 0"] = { _ = $0.deque[0] }
         all["has no element 1"] = { $0.deque[1] = 0 }
-        all["nodes, not 0"] = { _ in _ = Engine(Parameters(nodes: 0)) }
+        all["nodes, not 0"] = { _ in _ = Engine(Policy(nodes: 0)) }
         all["a node set holds at most"] = { _ in _ = NodeSet(first: 16) }
         all["no number above the limit is remembered"] = { $0.counters.remember(.max, of: [1]) }
         all["one list or two"] = { _ in _ = Quorum(nodes: 1, lists: [NodeSet(0), NodeSet(0), NodeSet(0)]) }
@@ -85,7 +85,7 @@ struct PreconditionTests {
 
 /// One value of each type in a valid state, for one node.
 private final class Parts {
-    let policy = Policy(Parameters(nodes: 1))
+    let policy = Policy(nodes: 1)
     let key = ResourceKey(bytes: [1])
     let connection = ConnectionID(number: 1)
     var tally = Tally(nodes: 1)

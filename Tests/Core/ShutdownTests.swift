@@ -102,7 +102,7 @@ struct ShutdownTests {
             script.release(lock)
             _ = script.takeAnswers()
             script.reply(0, .granted)
-            script.advance(by: .milliseconds(600) - Nanoseconds(1))
+            script.advance(by: script.policy.patience - Nanoseconds(1))
             #expect(script.takeAnswers() == [])
             script.advance(by: Nanoseconds(1))
             #expect(script.takeAnswers() == [.released(lock), .closed])
@@ -243,7 +243,7 @@ struct ShutdownTests {
 
     @Test("Shutdown is possible before the start")
     func beforeStart() {
-        let script = Script(Parameters(nodes: 1), seed: 1, at: #_sourceLocation)
+        let script = Script(Policy(nodes: 1), seed: 1, at: #_sourceLocation)
         script.shutdown()
         #expect(script.takeAnswers() == [.closed])
         script.start()
@@ -266,33 +266,29 @@ struct ShutdownTests {
         "A shutdown waits for a late release only on an unpipelined link, and for one reconnect at most",
         arguments: [false, true], [false, true])
     func lateRelease(isPipelined: Bool, answers: Bool) {
-        play(nodes: 1) {
-            $0.unpipelined = isPipelined ? NodeSet() : NodeSet(0)
-        } script: { script in
+        play(nodes: 1, stores: [isPipelined ? .redis : .mariaDB]) { script in
             script.acquire()
-            script.advance(by: .milliseconds(100))
+            script.advance(by: script.policy.nodeTimeout)
             script.shutdown()
-            script.advance(by: .milliseconds(100))
+            script.advance(by: script.policy.nodeTimeout)
             #expect(script.isClosed == isPipelined)
             guard !isPipelined else { return }
             while script.dials(0) == 1 { script.advance(to: script.nextDeadline) }
             script.connected(0)
             #expect(script.unanswered(0).map(\.isRelease) == [true] && !script.isClosed)
-            if answers { script.reply(0, .released) } else { script.advance(by: Parameters(nodes: 1).silenceTimeout) }
+            if answers { script.reply(0, .released) } else { script.advance(by: Policy(nodes: 1).silenceTimeout) }
             #expect(script.isClosed)
         }
     }
 
     @Test("A shutdown finishes even if two nodes keep reconnecting and hanging in turn")
     func hangsInTurn() {
-        play(nodes: 2) {
-            $0.unpipelined = NodeSet(first: 2)
-        } script: { script in
+        play(nodes: 2, stores: [.mariaDB]) { script in
             script.acquire()
             script.advance(by: .milliseconds(500))
             script.disconnect(0)
             script.shutdown()
-            let end = script.now + .seconds(5)
+            let end = script.now + .seconds(11)
             while !script.isClosed, script.now < end {
                 script.advance(to: script.nextDeadline)
                 for node in 0..<2 where script.connection(node) != nil && !script.isUp(node) { script.connected(node) }
@@ -303,15 +299,13 @@ struct ShutdownTests {
 
     @Test("A shutdown does not wait for a late minority")
     func lateMinority() {
-        play(nodes: 3) {
-            $0.unpipelined = NodeSet(0)
-        } script: { script in
+        play(nodes: 3, stores: [.mariaDB]) { script in
             let lock = script.acquire()
             for node in 1...2 { script.serve(node) }
             script.release(lock)
             for node in 1...2 { script.serve(node) }
             script.shutdown()
-            script.advance(by: .milliseconds(100))
+            script.advance(by: script.policy.nodeTimeout)
             #expect(script.isClosed)
         }
     }
@@ -320,9 +314,7 @@ struct ShutdownTests {
         "A shutdown does not wait for a node that it never reached, or that refuses the next dial",
         arguments: [false, true])
     func unreachable(wasConnected: Bool) {
-        play(nodes: 1, connected: wasConnected) {
-            $0.unpipelined = NodeSet(0)
-        } script: { script in
+        play(nodes: 1, stores: [.mariaDB], connected: wasConnected) { script in
             script.acquire()
             script.disconnect(0)
             script.shutdown()
@@ -338,9 +330,9 @@ struct ShutdownTests {
     func releaseInFull() {
         play(nodes: 1) { script in
             script.acquire()
-            script.advance(by: .milliseconds(100))
+            script.advance(by: script.policy.nodeTimeout)
             script.shutdown()
-            script.advance(by: .milliseconds(100))
+            script.advance(by: script.policy.nodeTimeout)
             #expect(script.sent(0).filter(\.isRelease).map(\.scriptMode) == [.digest, .source])
         }
     }

@@ -68,9 +68,7 @@ private func examine(_ replies: [Reply]) {
         clock: [
             .init(sentAt: 1_796_094_000_000_000, roundTrip: .milliseconds(1), answer: Answer([replies[8]], to: .clock))
         ])
-    var parameters = Parameters(nodes: 2)
-    parameters.quarantines = true
-    let server = ServerReport(answers, parameters: parameters)
+    let server = ServerReport(answers, policy: Policy(stores: [.redis]))
     let reports = ["a", "b"].map { NodeReport(node: $0, host: $0, outcome: .success(server)) }
     for finding in Diagnosis(reports, Expectations()).findings { show(finding.seen) }
 }

@@ -82,33 +82,18 @@ struct Clients {
     /// A new engine with the configuration that the client has at this time.
     func engine(of client: Int, at time: Int64) -> Engine {
         let nodes = view(of: client, at: time)
-        var parameters = Parameters(nodes: nodes.count)
         let lists = options.lists(of: client, at: time, mistake: mutant?.rollout)
-        if lists.count > 1 { parameters.lists = lists.map { NodeSet($0.map { nodes.firstIndex(of: $0)! }) } }
-        parameters.quarantines = options.toleratesAmnesia
-        parameters.adapt(to: nodes.map { options.store(ofNode: $0).capabilities })
-        parameters.nodeTimeout = Nanoseconds(options.nodeTimeout(of: client))
-        // Clients of other libraries know no wait queues.
-        if client < options.foreignClients { parameters.hasQueues = false }
-        parameters.connectTimeout = Nanoseconds(options.connectTimeout)
-        parameters.silenceTimeout = Nanoseconds(options.asSeen(by: client).silenceTimeout)
-        parameters.driftPartsPerMillion = options.drift(of: client)
-        parameters.retryDelay = Nanoseconds(options.retryDelay)
-        if options.lossMargin >= 0 { parameters.lossMargin = Nanoseconds(options.lossMargin) }
-        parameters.quarantineTimes = options.quarantineTimes(of: client)
-        // Where no command may time out, the wait for a stalled node would hide that one has.
-        parameters.reconnectWait = options.hasCapacity ? .zero : parameters.connectTimeout
-        if options.inFlightLimit > 0 {
-            parameters.inFlightLimit =
-                options.inFlightLimit...options.inFlightLimit * Limits.inFlightLimit.upperBound
-                / Limits.inFlightLimit.lowerBound
+        let stores = nodes.map { node in
+            var store = options.store(ofNode: node).capabilities
+            // Clients of other libraries know no wait queues.
+            if client < options.foreignClients { store.hasAllModes = false }
+            return store
         }
+        let policy = Policy(
+            options.librarySettings(of: client), stores: stores,
+            lists: lists.map { NodeSet($0.map { nodes.firstIndex(of: $0)! }) })
         // Reports cost time. Every eighth seed has them, for the checker of their durations.
-        parameters.reports = isTracing || schedule.seed.isMultiple(of: 8)
-        parameters.watchesClocks = options.watchesClocks
-        parameters.retryJitter = Nanoseconds(options.retryJitter)
-        parameters.fallbackDelay = Nanoseconds(options.fallbackDelay(of: client))
-        return Engine(parameters)
+        return Engine(policy, reports: isTracing || schedule.seed.isMultiple(of: 8))
     }
 
     /// Records the initial state, and starts all processes.

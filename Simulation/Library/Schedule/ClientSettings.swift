@@ -1,3 +1,5 @@
+import RedlockCore
+
 /// The configuration of one client, as far as it differs from the run's.
 ///
 /// The run's TTL, node timeout and fallback delay are the longest of all clients, because bounds are computed from
@@ -38,6 +40,32 @@ extension SimulationOptions {
     /// The shortest TTL that any client uses by default, and the shortest fallback delay.
     var shortestTTL: Int64 { clientSettings.reduce(ttl) { min($0, $1.ttl ?? ttl) } }
     var shortestFallback: Int64 { clientSettings.reduce(fallbackDelay) { min($0, $1.fallbackDelay ?? fallbackDelay) } }
+
+    func librarySettings(of client: Int) -> Settings {
+        var settings = Settings.standard
+        settings.nodeTimeout = Nanoseconds(nodeTimeout(of: client))
+        settings.connectTimeout = Nanoseconds(connectTimeout)
+        settings.quarantines = toleratesAmnesia
+        settings.quarantineTimes = quarantineTimes(of: client)
+        settings.watchesClocks = watchesClocks
+        settings.driftPartsPerMillion = drift(of: client)
+        settings.retryDelay = Nanoseconds(retryDelay)
+        settings.retryJitter = Nanoseconds(retryJitter)
+        settings.fallbackDelay = Nanoseconds(fallbackDelay(of: client))
+        if lossMargin >= 0 { settings.lossMargin = Nanoseconds(lossMargin) }
+        if inFlightLimit > 0 {
+            let growth = Limits.inFlightLimit.upperBound / Limits.inFlightLimit.lowerBound
+            settings.inFlightLimit = inFlightLimit...inFlightLimit * growth
+        }
+        return settings
+    }
+
+    /// The policy of a client that has the run's own settings and all nodes. No client has longer timeouts.
+    var policy: Policy {
+        let clientWithoutOwnSettings = clientSettings.count
+        return Policy(
+            librarySettings(of: clientWithoutOwnSettings), stores: (0..<nodes).map { store(ofNode: $0).capabilities })
+    }
 
     /// The run's options with the settings of one client.
     package func asSeen(by client: Int) -> SimulationOptions {

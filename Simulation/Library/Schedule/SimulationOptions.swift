@@ -45,12 +45,12 @@ package struct SimulationOptions: Hashable, Sendable {
     /// Whether all nodes sync and take snapshots at whole multiples of their period. Otherwise each has a random phase.
     package var alignsSyncs = false
 
-    package var ttl = milliseconds(30_000)
-    package var nodeTimeout = milliseconds(500)
-    package var connectTimeout = milliseconds(2_000)
-    package var retryDelay = milliseconds(100)
-    package var retryJitter = milliseconds(100)
-    package var fallbackDelay = milliseconds(1_000)
+    package var ttl = Settings.defaultTTL.count
+    package var nodeTimeout = Settings.standard.nodeTimeout.count
+    package var connectTimeout = Settings.standard.connectTimeout.count
+    package var retryDelay = Settings.standard.retryDelay.count
+    package var retryJitter = Settings.standard.retryJitter.count
+    package var fallbackDelay = Settings.standard.fallbackDelay.count
     /// The least in-flight limit of a client for a node, in commands; zero for the library's. The greatest keeps its ratio to it.
     package var inFlightLimit = 0
     /// How long after its decision a client writes a command.
@@ -59,7 +59,7 @@ package struct SimulationOptions: Hashable, Sendable {
     package var hasCapacity = false
     /// How many clients, starting with the first, do not publish their releases, like other libraries.
     package var foreignClients = 0
-    package var driftPartsPerMillion: Int64 = 10_000
+    package var driftPartsPerMillion = Settings.standard.driftPartsPerMillion
     /// How long before the end of a lease its loss is reported; negative for the library's default.
     package var lossMargin: Int64 = -1_000
 
@@ -78,7 +78,7 @@ package struct SimulationOptions: Hashable, Sendable {
     /// How long the first writing of a log takes after it is switched on at run time.
     package var logTime: Int64 = 0
     /// Whether clients watch the nodes' wall clocks.
-    package var watchesClocks = true
+    package var watchesClocks = Settings.standard.watchesClocks
 
     /// The shortest delay, one way. Each link has a base delay between this and twice this.
     package var delay = milliseconds(1) / 2
@@ -167,21 +167,16 @@ package struct SimulationOptions: Hashable, Sendable {
     /// How much a clock may be off, in parts per billion, so that any two stay within the allowed drift.
     var allowedRate: Int64 { driftPartsPerMillion * 1_000 / 2 }
 
-    func dialTimeout(ofNode node: Int) -> Int64 {
-        max(connectTimeout, store(ofNode: node).capabilities.shortestDialTimeout.count)
-    }
-    var longestDial: Int64 { (0..<nodes).map(dialTimeout).reduce(0, max) }
+    func dialTimeout(ofNode node: Int) -> Int64 { policy.dialTimeout(of: node).count }
+    var longestDial: Int64 { max(connectTimeout, policy.slowDialAllowance.count) }
 
     /// The longest time until the library has noticed a dead connection and has a new one: silence, dial, and back-off.
     var reconnectBound: Int64 {
-        silenceTimeout + 2 * longestDial + Self.milliseconds(2_000)
+        policy.silenceTimeout.count + 2 * longestDial + Self.milliseconds(2_000)
     }
 
     /// For how long a caller waits for late nodes.
-    var patience: Int64 { Rules.patience(nodeTimeout: Nanoseconds(nodeTimeout)).count }
-
-    /// The value that the library's configuration derives.
-    package var silenceTimeout: Int64 { max(nodeTimeout * 10, QuarantineTimes.standard.shortest.count) }
+    var patience: Int64 { policy.patience.count }
 
     /// How long a wanted resource may stay free after the end of all faults. A node that came back, or whose clock
     /// jumped, may be quarantined for the recovery time, from the probe that shows it.

@@ -110,7 +110,7 @@ final class Driver: @unchecked Sendable {
 
     /// - Parameter nodes: The nodes' names in messages, in the order of the links.
     init(
-        _ links: ClientLinks, nodes: [String], loop: EventLoop, parameters: Parameters, observers: Observers
+        _ links: ClientLinks, nodes: [String], loop: EventLoop, policy: Policy, observers: Observers
     ) {
         (self.links, confirmations) = links
         self.nodes = nodes
@@ -118,9 +118,7 @@ final class Driver: @unchecked Sendable {
         clock = MonotonicClock(loop.time)
         self.observers = observers
         wallClock = WallClockBesideBoot(loop.time)
-        var parameters = parameters
-        if case .manual = loop.time { parameters.awaitsReleaseRetries = false }
-        engine = Engine(parameters)
+        engine = Engine(policy, reports: observers.areWanted)
     }
 
     /// Starts the loop and dials the nodes. The loop keeps the driver alive until it is shut down.

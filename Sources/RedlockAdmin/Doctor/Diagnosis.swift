@@ -18,7 +18,7 @@ package struct Diagnosis: Sendable {
     /// The nodes that vote. If several names lead to one server, only the first is here.
     package var voters: [String]
 
-    /// - Parameter lists: See ``Parameters/lists``.
+    /// - Parameter lists: See ``Quorum/init(nodes:lists:)``.
     package init(_ reports: [NodeReport], _ expected: Expectations, lists: [NodeSet] = []) {
         self.reports = reports
         let all = NodeSet(first: reports.count)

@@ -11,7 +11,7 @@ package final class Examination: Sendable {
     private static let slackMilliseconds: Int64 = 100
 
     private let addresses: [NodeAddress]
-    /// See ``Parameters/lists``.
+    /// See ``Quorum/init(nodes:lists:)``.
     package let lists: [NodeSet]
     private let key: [UInt8]
     private let keySpaces: [KeySpace]
@@ -43,12 +43,9 @@ package final class Examination: Sendable {
 
     /// Examines each node, and returns the reports in the order of the nodes.
     package func run(_ expected: Expectations) async throws(OutOfResources) -> [NodeReport] {
-        var parameters = Parameters(nodes: addresses.count)
-        parameters.quarantines = expected.quarantines
-        parameters.quarantineTimes = expected.quarantineTimes
         let outcomes: Result<[Outcome], ThreadError> = await withCheckedContinuation { continuation in
             do throws(ThreadError) {
-                try startThread { [self, parameters] in continuation.resume(returning: runBlocking(parameters)) }
+                try startThread { [self] in continuation.resume(returning: runBlocking(expected.policy)) }
             } catch {
                 continuation.resume(returning: .failure(error))
             }
@@ -69,29 +66,29 @@ package final class Examination: Sendable {
         }
     }
 
-    private func ask(_ address: NodeAddress, parameters: Parameters, until deadline: Int64) -> Outcome {
+    private func ask(_ address: NodeAddress, policy: Policy, until deadline: Int64) -> Outcome {
         do throws(ProbeFailure) {
             guard address.store == .redis else {
                 var report = ServerReport(
-                    try Probe.ask(address, by: makeLinks, until: deadline), parameters: parameters)
+                    try Probe.ask(address, by: makeLinks, until: deadline), policy: policy)
                 report.remarks += Probe.checkSinglePrimary(of: address, by: makeLinks, until: deadline)
                 return .success(report)
             }
             return .success(
                 try Probe.ask(
-                    node: address, key: key, keySpaces: keySpaces, parameters: parameters, until: deadline))
+                    node: address, key: key, keySpaces: keySpaces, policy: policy, until: deadline))
         } catch {
             return .failure(error)
         }
     }
 
-    private func runBlocking(_ parameters: Parameters) -> Result<[Outcome], ThreadError> {
+    private func runBlocking(_ policy: Policy) -> Result<[Outcome], ThreadError> {
         let answers = Monitor([Int: Outcome]())
         let deadline = BootClock.nanoseconds + timeout.count
         for index in addresses.indices {
             do throws(ThreadError) {
                 try startThread { [self, address = addresses[index]] in
-                    let outcome = ask(address, parameters: parameters, until: deadline)
+                    let outcome = ask(address, policy: policy, until: deadline)
                     answers.update { $0[index] = outcome }
                 }
             } catch {

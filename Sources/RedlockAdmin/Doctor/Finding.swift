@@ -72,11 +72,8 @@ package struct Finding: Hashable, Sendable {
 
 /// The settings of the lock's clients, which the findings depend on.
 package struct Expectations: Sendable {
-    package var quarantineTimes = QuarantineTimes.standard
-    package var ttl = Nanoseconds.seconds(30)
-    package var nodeTimeout = Nanoseconds.milliseconds(500)
-    /// Whether the clients have the quarantine on.
-    package var quarantines = true
+    package var policy = Policy(stores: [.redis])
+    package var ttl = Settings.defaultTTL
     /// How long a node had for all of its answers.
     package var timeout = Nanoseconds.seconds(3)
     /// The key that the permissions were tried on, for display.

@@ -7,7 +7,7 @@ extension NodeFindings {
         guard server.mode != .sentinel, !server.persistence.isDurable, server.notReady == nil else {
             return []
         }
-        guard !expected.quarantines else {
+        guard !expected.policy.quarantines else {
             return [
                 Finding(
                     .note, code: .forgetsRuns, seen: "it is not known to keep every write through a crash",
@@ -33,7 +33,7 @@ extension NodeFindings {
     /// What clients conclude from the node's record, and what they cannot see.
     package static func quarantine(_ server: ServerReport, expected: Expectations) -> [Finding] {
         // For a server that cannot be a node of a lock, another finding gives the reason.
-        guard expected.quarantines, server.isReplica != true, server.mode != .sentinel else {
+        guard expected.policy.quarantines, server.isReplica != true, server.mode != .sentinel else {
             return []
         }
         if let permission = server.missingPermission {

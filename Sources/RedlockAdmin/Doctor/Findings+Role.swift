@@ -26,7 +26,7 @@ extension NodeFindings {
         }
         guard let replicas = server.replicas, replicas > 0 else { return [] }
         let seen = "it has \(replicas == 1 ? "a replica" : "\(replicas) replicas")"
-        guard expected.quarantines else {
+        guard expected.policy.quarantines else {
             return [
                 Finding(
                     .warning, code: .hasReplicas, seen: seen,
@@ -54,15 +54,15 @@ extension NodeFindings {
         guard let topology = server.topology else { return [] }
         let entries = topology.primaries.map { "\($0.server)\($0.tag.isEmpty ? "" : " (keys begin with \($0.tag))")" }
         let kind = topology.shards.map { "a cluster of \($0) \($0 == 1 ? "shard" : "shards")" } ?? "a set of Sentinels"
-        let times = expected.quarantineTimes
+        let times = expected.policy.times
         let event = topology.shards == nil ? "a failover" : "a failover or a move of the hash slot"
         var findings = [
             Finding(
                 .note, code: .topology, seen: "it is \(kind), with the locks on \(entries.joined(separator: ", "))",
-                risk: expected.quarantines
+                risk: expected.policy.quarantines
                     ? "After \(event), requests wait for \(times.request.secondsText), and jobs for \(times.job.secondsText)."
                     : "With the quarantine off, \(event) can give a lock two holders.",
-                change: expected.quarantines
+                change: expected.policy.quarantines
                     ? "Nothing." : "Leave the quarantine on.")
         ]
         findings.append(failover(of: topology, replicas: server.replicas, expected: expected))

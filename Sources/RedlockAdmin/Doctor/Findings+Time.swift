@@ -4,9 +4,8 @@ extension NodeFindings {
     package static func speed(_ server: ServerReport, expected: Expectations) -> [Finding] {
         var findings: [Finding] = []
         let trip = server.roundTrip
-        let timeout = expected.nodeTimeout
-        let patience = Rules.patience(nodeTimeout: timeout)
-        let longestAttempt = expected.quarantines ? min(patience, expected.quarantineTimes.shortest) : patience
+        let timeout = expected.policy.nodeTimeout
+        let longestAttempt = min(expected.policy.patience, expected.policy.longestAttempt)
         let change = "Use a node that is closer or less busy. On Redis, SLOWLOG GET shows slow commands."
         // An attempt may need two round trips: one confirms the server, and one sets the key.
         if trip.median * 2 >= longestAttempt {

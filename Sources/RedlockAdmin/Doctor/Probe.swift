@@ -14,13 +14,13 @@ enum Probe {
 
     /// Asks the primary of a node. Of several partitions, it returns the answers of one in quarantine, or else of the first.
     static func ask(
-        node: NodeAddress, key: [UInt8], keySpaces: [KeySpace], parameters: Parameters,
+        node: NodeAddress, key: [UInt8], keySpaces: [KeySpace], policy: Policy,
         until deadline: Int64
     ) throws(ProbeFailure) -> ServerReport {
         if node.topology == .single {
             let answers = try ask(node, key: key, keys: keySpaces[0], until: deadline)
             guard answers.facts.contains(where: \.showsCluster) else {
-                return ServerReport(answers, parameters: parameters)
+                return ServerReport(answers, policy: policy)
             }
         }
         let (locations, missing) = try Location.all(of: node, keySpaces: keySpaces, until: deadline)
@@ -29,7 +29,7 @@ enum Probe {
             let tag = location.keys.tag
             let answers = try ask(
                 location.server, key: tag + key, keys: location.keys, until: deadline)
-            reports.append(ServerReport(answers, parameters: parameters))
+            reports.append(ServerReport(answers, policy: policy))
         }
         var report = reports.first { $0.quarantine != nil } ?? reports[0]
         report.topology = TopologyReport(of: node, locations: locations, until: deadline)

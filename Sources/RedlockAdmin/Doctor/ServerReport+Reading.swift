@@ -4,8 +4,8 @@ import RedlockRedis
 // Converts answers to values. The only verdict here is the one that every client makes: whether the node votes.
 
 extension ServerReport {
-    /// - Parameter parameters: The parameters of the lock's clients.
-    package init(_ answers: NodeAnswers, parameters: Parameters) {
+    /// - Parameter policy: The policy of the lock's clients.
+    package init(_ answers: NodeAnswers, policy: Policy) {
         self.init()
         var info = InfoText("")
         // The fourth reply is the record, which anybody may have written.
@@ -24,7 +24,7 @@ extension ServerReport {
         refusal = Self.refusal(answers)
         access = Self.access(answers)
         security = Security(answers)
-        readHandshake(answers, parameters: parameters)
+        readHandshake(answers, policy: policy)
     }
 
     private mutating func read(_ info: InfoText) {
@@ -42,18 +42,18 @@ extension ServerReport {
     /// A hundred years.
     private static let longestUptimeSeconds: Int64 = 3_153_600_000
 
-    private mutating func readHandshake(_ answers: NodeAnswers, parameters: Parameters) {
+    private mutating func readHandshake(_ answers: NodeAnswers, policy: Policy) {
         do throws(NodeFactsReader.NotReady) {
             guard case .server(let facts) = try NodeFactsReader.handshake(answers.facts) else { return }
-            check(facts, at: answers.answeredAt, parameters: parameters)
+            check(facts, at: answers.answeredAt, policy: policy)
         } catch {
             notReady = error
         }
     }
 
     /// Decides what a client would decide that connected now.
-    mutating func check(_ facts: NodeFacts, at now: Instant, parameters: Parameters) {
-        quarantine = Quarantine.atFirstSight(of: facts, at: now, parameters: parameters)
+    mutating func check(_ facts: NodeFacts, at now: Instant, policy: Policy) {
+        quarantine = Quarantine.atFirstSight(of: facts, at: now, policy: policy)
         if let quarantine { quarantineLeft = quarantine.until - now }
         hidden = facts.hidden
         hasRecord = facts.ownRecord != nil

@@ -49,7 +49,7 @@ enum SetFindings {
             Finding(
                 .warning, code: .recovering,
                 seen: "it is new or has lost data recently, and another node has no vote",
-                risk: "For \(expected.quarantineTimes.recovery.secondsText) after the first client has connected, "
+                risk: "For \(expected.policy.times.recovery.secondsText) after the first client has connected, "
                     + "its grant does not count for new jobs. Requests and holders can use it.",
                 change: "Fix the other node, or wait.", nodes: [report.node])
         }

@@ -81,15 +81,15 @@ extension Probe {
 }
 
 extension ServerReport {
-    /// - Parameter parameters: The parameters of the lock's clients.
-    init(_ answers: StoreAnswers, parameters: Parameters) {
+    /// - Parameter policy: The policy of the lock's clients.
+    init(_ answers: StoreAnswers, policy: Policy) {
         self.init()
         store = answers.store
         version = Version(product: answers.store.name)
         roundTrip = RoundTrip(answers.clock)
         clock = ClockOffset(answers.clock)
         guard case .server(let facts) = answers.handshake else { return }
-        check(facts, at: answers.answeredAt, parameters: parameters)
+        check(facts, at: answers.answeredAt, policy: policy)
         runID = facts.name?.excerpt()
         remarks = facts.remarks
         isReplica = facts.isReplica

@@ -72,7 +72,7 @@ extension LockMachine {
         become(.acquiring)
         attempt = Attempt(
             number: attempt.number + 1, ownerID: ownerID, start: context.now, askedAt: context.now,
-            tally: Tally(nodes: context.parameters.nodes), fencing: proposedToken.map { Fencing(proposing: $0) })
+            tally: Tally(nodes: context.policy.nodeCount), fencing: proposedToken.map { Fencing(proposing: $0) })
     }
 
     /// When the attempt has expired unless it is won.

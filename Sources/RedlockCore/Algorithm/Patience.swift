@@ -7,7 +7,7 @@
 
 extension Rules {
     /// Six node timeouts, but no longer than the default quarantine, which no attempt may outlast. A longer node timeout is its own patience.
-    package static func patience(nodeTimeout: Nanoseconds) -> Nanoseconds {
+    static func patience(nodeTimeout: Nanoseconds) -> Nanoseconds {
         max(nodeTimeout, min(nodeTimeout * 6, QuarantineTimes.standard.shortest))
     }
 }

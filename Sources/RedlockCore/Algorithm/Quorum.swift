@@ -19,7 +19,8 @@ package struct Quorum: Hashable, Sendable {
     /// The share of the second list. Without a second list, no node is needed, and every check of it is true.
     private var other = Share(needed: 0, nodes: NodeSet())
 
-    /// - Parameter lists: See ``Parameters/lists``.
+    /// - Parameter lists: While the list of nodes changes: the nodes of the old list, and those of the new one. Empty for one list,
+    ///   which has all nodes.
     package init(nodes: Int, lists: [NodeSet] = []) {
         precondition(lists.count <= 2, "a quorum is of one list or two, not of \(lists.count)")
         let shares = (lists.isEmpty ? [NodeSet(first: nodes)] : lists).map {

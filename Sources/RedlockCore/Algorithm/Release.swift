@@ -36,7 +36,7 @@ struct Release: Sendable {
         if vote == .granted { hadKey.insert(node) }
     }
 
-    func hasAllVotes(_ policy: Policy) -> Bool { confirmed.count + failed.count == policy.parameters.nodes }
+    func hasAllVotes(_ policy: Policy) -> Bool { confirmed.count + failed.count == policy.nodeCount }
 
     /// Whether another client can have had the lock. One list is enough, because that client may know only one.
     func showsLoss(_ quorum: Quorum) -> Bool { quorum.isMetInOneList(by: unprotected) }

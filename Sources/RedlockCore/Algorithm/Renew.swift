@@ -149,8 +149,8 @@ struct Hold: Sendable {
         precondition(renewal == nil, "one renewal is under way at a time")
         rounds += 1
         renewal = Renewal(
-            round: rounds, unsent: NodeSet(first: context.parameters.nodes), start: context.now, ttl: ttl,
-            callers: callers, tally: Tally(nodes: context.parameters.nodes)
+            round: rounds, unsent: NodeSet(first: context.policy.nodeCount), start: context.now, ttl: ttl,
+            callers: callers, tally: Tally(nodes: context.policy.nodeCount)
         )
     }
 

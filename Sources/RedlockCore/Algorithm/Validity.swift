@@ -20,10 +20,10 @@ extension Rules {
     }
 
     /// How long an attempt may take. A node may forget its grant at any moment, and grant to another client one quarantine later.
-    static func longestAttempt(_ parameters: Parameters) -> Nanoseconds {
-        guard parameters.quarantines else { return .forever }
-        let quarantine = parameters.quarantineTimes.shortest
-        return quarantine - drift(of: quarantine, partsPerMillion: parameters.driftPartsPerMillion)
+    static func longestAttempt(_ settings: Settings) -> Nanoseconds {
+        guard settings.quarantines else { return .forever }
+        let quarantine = settings.quarantineTimes.shortest
+        return quarantine - drift(of: quarantine, partsPerMillion: settings.driftPartsPerMillion)
     }
 
     /// Only a valid lease is renewed. A lapsed lease is never brought back, because another client may have had the lock in
@@ -56,7 +56,7 @@ extension Hold {
     /// default by a tenth of the TTL or of a shorter maximum hold, and never by more than half.
     func lossInstant(_ policy: Policy) -> Instant {
         let length = min(ttl, maximumHoldEnd - start)
-        return validUntil - min(policy.parameters.lossMargin ?? length / 10, length / 2)
+        return validUntil - min(policy.lossMargin ?? length / 10, length / 2)
     }
 
     /// Why the time of the lease is up; nil if it is not.

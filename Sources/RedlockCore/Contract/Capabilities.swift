@@ -19,6 +19,8 @@ package struct Capabilities: Hashable, Sendable {
     package var shortestDialTimeout = Nanoseconds.zero
 
     package static let redis = Capabilities(store: "Redis", hasAllModes: true, hasChannels: true)
+    /// The nodes of `RedlockTesting`.
+    package static let memory = Capabilities(store: "memory", hasAllModes: true, hasChannels: true, canBeDeposed: false)
     /// A command to a SQL server waits for the transaction under way, and its own may have to be repeated.
     package static let postgreSQL = Capabilities(
         store: "PostgreSQL", hasChannels: true, roundTrips: 3, shortestDialTimeout: .seconds(10))
@@ -54,27 +56,11 @@ package struct Capabilities: Hashable, Sendable {
 extension [Capabilities] {
     /// Why no quorum of nodes with these capabilities can ever grant the request; nil if one can.
     ///
-    /// - Parameter lists: See ``Parameters/lists``.
+    /// - Parameter lists: See ``Quorum/init(nodes:lists:)``.
     package func problem(with request: AcquireRequest, lists: [NodeSet]) -> String? {
         let permanentRefusals = map { $0.problem(with: request.mode, ttl: request.ttl) }
         let able = NodeSet(first: count).filter { permanentRefusals[$0] == nil }
         guard able.count < count, !Quorum(nodes: count, lists: lists).isMet(by: able) else { return nil }
         return permanentRefusals.lazy.compactMap { $0 }.first
-    }
-}
-
-extension Parameters {
-    /// Adapts the parameters to the store of each node. Without stores, all nodes are Redis. Call it after ``lists`` and
-    /// ``quarantines`` are set.
-    package mutating func adapt(to stores: [Capabilities]) {
-        unpipelined = NodeSet(first: stores.count).filter { !stores[$0].isPipelined }
-        slowDials.nodes = NodeSet(first: stores.count).filter { stores[$0].shortestDialTimeout > .zero }
-        slowDials.timeout = stores.map(\.shortestDialTimeout).reduce(.zero, max)
-        let all = NodeSet(first: nodes)
-        confirmed = quarantines ? all.filter { stores.isEmpty || stores[$0].canBeDeposed } : NodeSet()
-        let able = all.filter { stores.isEmpty || stores[$0].hasAllModes }
-        // Queues keep no order if a request can win a list without them.
-        hasQueues = !Quorum(nodes: nodes, lists: lists).isMetInOneList(by: all.subtracting(able))
-        nodeTimeout = nodeTimeout * (stores.map(\.roundTrips).max() ?? 1)
     }
 }

@@ -30,7 +30,7 @@ struct MinimumHold: Sendable {
     /// Returns false if it is time to give up.
     @discardableResult
     mutating func planRetry(ttl: Nanoseconds, at context: borrowing Context) -> Bool {
-        nextTry = min(context.now + min(context.parameters.retryDelay, ttl / 10), giveUpAt)
+        nextTry = min(context.now + min(context.policy.retryDelay, ttl / 10), giveUpAt)
         return context.now < giveUpAt
     }
 

@@ -52,12 +52,12 @@ struct Pauses: Sendable {
 extension Context {
     /// The pauses since this instant, if they explain the end of a validity. The loss margin covers shorter delays.
     func pauseExplainingExpiry(since instant: Instant, ttl: Nanoseconds) -> Pauses.Sum? {
-        let margin = min(parameters.lossMargin ?? .forever, Rules.retryScale(ttl: ttl) / 10)
+        let margin = min(policy.lossMargin ?? .forever, Rules.retryScale(ttl: ttl) / 10)
         return pauses.sum(since: instant, atLeast: max(Limits.shortestPause, margin))
     }
 
     /// The length of the pauses since this instant, if they explain why nodes did not answer in time.
     func pauseExplainingTimeouts(since instant: Instant) -> Nanoseconds? {
-        pauses.sum(since: instant, atLeast: max(Limits.shortestPause, parameters.nodeTimeout))?.length
+        pauses.sum(since: instant, atLeast: max(Limits.shortestPause, policy.nodeTimeout))?.length
     }
 }

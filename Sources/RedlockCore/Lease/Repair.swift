@@ -22,12 +22,12 @@ struct Repairs: Sendable {
 
     /// Plans a repair as soon as it is known which nodes lack the key, unless one is planned already.
     mutating func plan(for lease: borrowing Hold, keys: borrowing ConfirmedKeys, at context: inout Context) {
-        if keys.latest.nodes.count == context.parameters.nodes {
+        if keys.latest.nodes.count == context.policy.nodeCount {
             next = .distantFuture
         } else if next == .distantFuture, count < Limits.repairsPerRound, keys.areSettled(for: lease) {
             let delay = Rules.repairDelay(ttl: lease.ttl, repairs: count, random: context.random())
             // By then the previous repair is answered, or has timed out.
-            next = context.now + (count == 0 ? delay : max(delay, context.parameters.nodeTimeout))
+            next = context.now + (count == 0 ? delay : max(delay, context.policy.nodeTimeout))
         }
     }
 
@@ -41,7 +41,7 @@ struct Repairs: Sendable {
         plan(for: lease, keys: keys, at: &context)
         // Rounded down, so that the key lasts no longer than the others. It still outlasts the validity, which is 2 ms shorter.
         let milliseconds = (keys.latest.expiry - context.now).count / 1_000_000
-        let lacking = NodeSet(first: context.parameters.nodes).subtracting(keys.latest.nodes)
+        let lacking = NodeSet(first: context.policy.nodeCount).subtracting(keys.latest.nodes)
         return milliseconds > 0 ? (lacking, milliseconds) : nil
     }
 }

@@ -32,7 +32,7 @@ struct Backlog: Sendable {
 
     /// Even a request with a wait of zero may stay here this long, so that a short burst does not fail it.
     static func shortestWait(_ policy: Policy) -> Nanoseconds {
-        policy.parameters.nodeTimeout * Limits.timeoutsInBacklog
+        policy.nodeTimeout * Limits.timeoutsInBacklog
     }
 
     /// Lets an attempt wait until the deadline of its request. Returns false, and ends the wait of a new request, if the attempts ahead
@@ -43,7 +43,7 @@ struct Backlog: Sendable {
         let now = context.now
         let until = max(
             lock.request.deadline, max(nodes.firstDialsDeadline ?? now, now) + Self.shortestWait(context.policy))
-        pace.advance(to: now, nodeTimeout: context.parameters.nodeTimeout)
+        pace.advance(to: now, nodeTimeout: context.policy.nodeTimeout)
         // Only a new request joins at the back, so only its wait follows from the length of the queue.
         let isNewRequest = lock.requestedAt == now
         if isNewRequest, pace.takesLonger(attempts.count, than: until - now) {
@@ -78,7 +78,7 @@ struct Backlog: Sendable {
     /// Takes out what is to be sent next. The backlog must not be empty.
     mutating func admit(_ locks: borrowing LockTable, at context: borrowing Context) -> Admission {
         let now = context.now
-        let timeout = context.parameters.nodeTimeout
+        let timeout = context.policy.nodeTimeout
         if let (due, index) = renewals.first {
             let lostAt = locks[index].machine.lease.lossInstant(context.policy)
             let ttl = locks[index].machine.lease.ttl

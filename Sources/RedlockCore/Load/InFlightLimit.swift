@@ -32,7 +32,7 @@ struct InFlightLimit: Sendable {
         } else if size < limits.lowerBound {
             recover()
         } else if 2 * inFlight >= size {
-            growIfPrompt(delay, timeout: context.parameters.nodeTimeout)
+            growIfPrompt(delay, timeout: context.policy.nodeTimeout)
         }
     }
 

@@ -41,7 +41,7 @@ struct CommandsInFlight: Sendable {
 
     /// When the connection counts as dead.
     func silenceDeadline(_ policy: Policy) -> Instant {
-        silentSince + policy.parameters.silenceTimeout
+        silentSince + policy.silenceTimeout
     }
 
     /// Whether a change of the record, or a release that no broadcast waits for, is unanswered.
@@ -101,7 +101,7 @@ struct CommandsInFlight: Sendable {
         var index = all.count
         while index > timedOut, all[index - 1].sentAt >= start {
             index -= 1
-            all[index].deadline = now + policy.parameters.nodeTimeout
+            all[index].deadline = now + policy.nodeTimeout
         }
         // The node had nothing to answer, so it was not silent.
         if index == 0 { lastAnswerAt = now }

@@ -53,7 +53,7 @@ struct Dialer: Sendable {
     }
 
     private mutating func beginOutage(at context: borrowing Context) {
-        if expectedBack == nil { expectedBack = context.now + context.parameters.reconnectWait }
+        if expectedBack == nil { expectedBack = context.now + context.policy.connectTimeout }
     }
 
     mutating func endOutage() { expectedBack = nil }

@@ -46,7 +46,7 @@ struct NodeSession: Sendable {
 
     /// The deadline of a dial for which commands have waited beyond the connect timeout; see ``Parameters/slowDials``.
     private func slowDialEnd(at context: borrowing Context) -> Instant? {
-        guard let oldest = queued.all.first, oldest.sentAt + context.parameters.connectTimeout < context.now else {
+        guard let oldest = queued.all.first, oldest.sentAt + context.policy.connectTimeout < context.now else {
             return nil
         }
         return dialer.firstDialDeadline ?? trust.confirmation.dial?.deadline
@@ -173,7 +173,7 @@ extension NodeSession {
 
     /// Remembers a write that the server has carried out or refused; see ``RecentWrites``.
     mutating func remember(_ write: PendingCommand.Content, in batch: borrowing Batch) {
-        guard batch.policy.parameters.quarantines else { return }
+        guard batch.policy.quarantines else { return }
         recentWrites.add(write, at: batch.now)
         guard trust.hasReplicas else { return }
         recentWrites.watchEnd = batch.now + batch.policy.times.reaction
@@ -220,7 +220,7 @@ extension NodeSession {
         isReadingBack = false
 
         var first: [Command] = []
-        if batch.policy.parameters.watchesClocks { first.append(beginSample(at: batch.context)) }
+        if batch.policy.watchesClocks { first.append(beginSample(at: batch.context)) }
         if let recordChange { first += write(recordChange, at: batch.context) }
         first += owed.takeAll(at: batch.now).map { track($0, at: batch.context) }
         var flush = flushQueue(at: batch.context, isWanted: isWanted)
@@ -242,7 +242,7 @@ extension NodeSession {
                 flush.failed.append((pending, failure))
             } else {
                 pending.sentAt = context.now
-                pending.deadline = context.now + context.parameters.nodeTimeout
+                pending.deadline = context.now + context.policy.nodeTimeout
                 inFlight.append(pending)
                 flush.send.append(pending.command)
                 if wasLate, pending.command.isAcquire { flush.pendingAgain.append(pending.purpose) }
@@ -256,13 +256,13 @@ extension NodeSession {
     /// Takes a dial that has failed to confirm the server, and returns the queued commands that fail with it. None do while the answer
     /// to a probe can confirm the server, or while the server is so slow that the next dial may well succeed.
     mutating func recordFailedConfirmation(at context: borrowing Context) -> [PendingCommand] {
-        let isSlow = isStalled || inFlight.lastDelay > context.parameters.nodeTimeout
+        let isSlow = isStalled || inFlight.lastDelay > context.policy.nodeTimeout
         guard hasQueued, !isSlow else { return [] }
         guard !trust.confirmation.hasEvidence else {
             hurryProbe(at: context)
             return []
         }
-        confirmationExpectedBy = confirmationExpectedBy ?? context.now + context.parameters.reconnectWait
+        confirmationExpectedBy = confirmationExpectedBy ?? context.now + context.policy.connectTimeout
         return removeQueued()
     }
 
@@ -309,7 +309,7 @@ extension NodeSession {
 
     /// When to read the node's clock while a lease is held.
     func sampleDeadline(_ policy: Policy) -> Instant {
-        policy.parameters.watchesClocks && takesQuestions ? trust.clock.due : .distantFuture
+        policy.watchesClocks && takesQuestions ? trust.clock.due : .distantFuture
     }
 
     /// Begins to read the clock if that is due. Call it before sending anything that counts, so that a clock jump is
@@ -329,7 +329,7 @@ extension NodeSession {
     }
 
     private func probeDeadline(interval: Nanoseconds, policy: Policy) -> Instant {
-        policy.parameters.quarantines && takesQuestions ? probedAt + interval : .distantFuture
+        policy.quarantines && takesQuestions ? probedAt + interval : .distantFuture
     }
 
     /// Probes the server if that is due. Call it before sending anything that counts, so that a changed role or a lost record is

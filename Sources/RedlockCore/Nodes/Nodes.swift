@@ -102,7 +102,7 @@ extension Nodes {
 
     /// The nodes whose grants do not count now, because the quarantine of a successor may be over.
     func unconfirmed(at context: borrowing Context) -> NodeSet {
-        context.parameters.confirmed.filter {
+        context.policy.needingConfirmation.filter {
             sessions[$0].trust.confirmation.confirmedAt + context.policy.longestAttempt <= context.now
         }
     }
@@ -148,7 +148,7 @@ extension Nodes {
     /// one wrong clock does not matter.
     mutating func wallClock(at instant: Instant, into batch: inout Batch) -> Nanoseconds? {
         // A watched clock is read along with the votes anyway, whenever a sample is due.
-        if !batch.context.parameters.watchesClocks { sampleClocks(&batch) }
+        if !batch.context.policy.watchesClocks { sampleClocks(&batch) }
         let offsets = all.compactMap { sessions[$0].trust.clock.offset }.sorted()
         guard !offsets.isEmpty,
             all.contains(where: { instant - sessions[$0].trust.clock.answeredAt < ClockWatch.interval * 2 })
@@ -164,10 +164,10 @@ extension Nodes {
     func awaitsReleases(_ policy: Policy) -> Bool {
         let responsive = all.filter(isResponsive)
         let retrying = responsive.filter {
-            policy.parameters.awaitsReleaseRetries && sessions[$0].releaseRetries.delaysShutdown
+            policy.awaitsReleaseRetries && sessions[$0].releaseRetries.delaysShutdown
         }
         if !retrying.isEmpty, !policy.quorum.isMet(by: responsive.subtracting(retrying)) { return true }
-        let late = policy.quorum.isMet(by: responsive) ? NodeSet() : policy.parameters.unpipelined
+        let late = policy.quorum.isMet(by: responsive) ? NodeSet() : all.filter { !policy.stores[$0].isPipelined }
         return all.contains { sessions[$0].awaitsReleases(includingLate: late.contains($0)) }
     }
 
@@ -487,7 +487,7 @@ extension Nodes {
         case .failure(let error):
             disconnect(node, reason: error.text, kind: error.kind == .replica ? .turnedAway : .denied, into: &batch)
         case .success(let facts):
-            if let permission = facts.missingPermission, batch.policy.parameters.quarantines {
+            if let permission = facts.missingPermission, batch.policy.quarantines {
                 let reason = "this user cannot detect restarts and failovers; add \(permission) to its ACL"
                 return disconnect(node, reason: reason, kind: .denied, into: &batch)
             }

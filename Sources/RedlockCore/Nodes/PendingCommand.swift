@@ -43,6 +43,6 @@ struct PendingCommand: Sendable {
         content = Content(command, purpose: purpose, for: workload, retries: retries)
         self.broadcast = broadcast
         sentAt = context.now
-        deadline = context.now + context.parameters.nodeTimeout
+        deadline = context.now + context.policy.nodeTimeout
     }
 }

@@ -11,7 +11,7 @@ struct SlowPeriod: Sendable {
     /// Returns whether the period ends.
     mutating func recordAnswer(isLate: Bool, at context: borrowing Context) -> Bool {
         if isLate { lastLateAt = context.now }
-        guard let last = lastLateAt, last + context.parameters.silenceTimeout <= context.now else { return false }
+        guard let last = lastLateAt, last + context.policy.silenceTimeout <= context.now else { return false }
         lastLateAt = nil
         return true
     }

@@ -191,7 +191,7 @@ extension LockSession {
     func refusal(_ reason: Refusal.Reason, policy: Policy) -> Refusal {
         let attempt = machine.attempt
         let votes =
-            attempt.number > 0 ? attempt.tally.votes : Array(repeating: .notAsked, count: policy.parameters.nodes)
+            attempt.number > 0 ? attempt.tally.votes : Array(repeating: .notAsked, count: policy.nodeCount)
         var refusal = Refusal(reason: reason, attempts: Int(attempt.number), votes: votes)
         refusals.obstacles.describe(in: &refusal, quorum: policy.quorum)
         return refusal
@@ -203,7 +203,7 @@ extension LockSession {
 extension LockSession {
     /// Renews the request's place in the nodes' wait queues, and chooses a permit.
     mutating func prepareContendedAttempt(releasedPermit: inout ReleasedPermit, effects: inout Effects) {
-        if effects.policy.parameters.hasQueues {
+        if effects.policy.hasQueues {
             var state = queue ?? QueueState()
             state.updateEntry(for: request, requestedAt: requestedAt, effects: &effects)
             queue = state
@@ -239,7 +239,7 @@ extension LockSession {
 
     /// Returns whether the request has to ask again at once, to change its entries in the queues.
     private mutating func updateQueuePosition(after refusal: Refusal, effects: inout Effects) -> Bool {
-        guard effects.policy.parameters.hasQueues, refusal.reason == .heldByAnother, !refusal.isSplit else {
+        guard effects.policy.hasQueues, refusal.reason == .heldByAnother, !refusal.isSplit else {
             return false
         }
         // An entry needs the nodes' clocks, which the first attempt reads. If they cannot be read, only the second attempt is hurried.

@@ -124,7 +124,7 @@ extension LockSession {
 
     /// A key that vanishes from a running server is repaired after the next round that is won. If no quorum has it, the lease is lost.
     private mutating func handleMissing(_ key: ConfirmedKeys.Keys?, on node: Int, effects: inout Effects) {
-        guard effects.policy.parameters.watchesClocks, machine.isHeld, let early = key?.timeLeft(at: effects.context)
+        guard effects.policy.watchesClocks, machine.isHeld, let early = key?.timeLeft(at: effects.context)
         else { return }
         effects.nodes.reportVanishedKey(on: node, early: early, into: &effects.batch)
         // Keys of earlier rounds do not count, because they end before the lease does.
@@ -170,7 +170,9 @@ extension LockSession {
 
     @discardableResult
     private mutating func announceLoss(_ reason: Loss.Reason, votes: [Vote]? = nil, effects: inout Effects) -> Loss {
-        if let renewal = machine.lease.renewal, !renewal.tally.late.isEmpty { explanation = LeaseExplanation(renewal) }
+        if let renewal = machine.lease.renewal, !renewal.tally.declined.isEmpty {
+            explanation = LeaseExplanation(renewal)
+        }
         let loss = explanation.loss(
             reason, of: machine.lease, votes: votes, confirmedAt: keys.latest.start, at: effects.context)
         let held = effects.now - machine.lease.wonAt

@@ -82,7 +82,7 @@ extension Requests {
             case .tryNow, .pause: tryNow(index, effects: &effects)
             case .queued(let count):
                 // Its first attempt must come before the waiters of other processes that arrive later, so it needs an order.
-                if effects.policy.parameters.hasQueues, locks[index].request.deadline > effects.now {
+                if effects.policy.hasQueues, locks[index].request.deadline > effects.now {
                     locks[index].queue = QueueState()
                     effects.nodes.sampleClocks(&effects.batch)
                 }
@@ -147,7 +147,7 @@ extension Requests {
         case nil: return
         case .granted:
             // Renewals are staggered only if there are more leases than the smallest in-flight limit can renew at once.
-            let groupSize = effects.policy.parameters.inFlightLimit.lowerBound
+            let groupSize = effects.policy.inFlightLimit.lowerBound
             if locks.heldCount >= groupSize {
                 Backlog.staggerFirstRenewal(of: &locks[index].machine, group: index / groupSize)
             }

@@ -30,7 +30,7 @@ struct Interruption: Sendable {
 extension Policy {
     fileprivate func longestInterruption(for workload: Workload) -> Nanoseconds {
         // A slow server stalls again and again, so there must be time for a second stall even without a quarantine.
-        stallWait + parameters.slowDials.timeout
-            + (parameters.quarantines ? times.length(after: .lostData, for: workload) : patience)
+        stallWait + slowDialAllowance
+            + (quarantines ? times.length(after: .lostData, for: workload) : patience)
     }
 }

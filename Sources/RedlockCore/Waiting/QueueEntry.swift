@@ -29,7 +29,7 @@ struct QueueState: Sendable {
         }
         // The entry outlasts any pause between two attempts, but not the wait.
         let left = request.deadline - effects.now
-        let lifetime = min(effects.policy.parameters.fallbackDelay * 2, left) + Limits.entryMargin
+        let lifetime = min(effects.policy.fallbackDelay * 2, left) + Limits.entryMargin
         let waits = left > .zero && entry.order != .last
         entry.milliseconds = waits ? Int32(clamping: lifetime.millisecondsRoundedUp) : 0
     }

@@ -86,7 +86,7 @@ extension RefusalDetails {
     ) -> Instant {
         let now = context.now
         let random = context.random()
-        let fallback = context.parameters.fallbackDelay
+        let fallback = context.policy.fallbackDelay
         guard refusal.reason == .heldByAnother else {
             // Many requests may wait for the end of a quarantine, and none gains by asking before.
             let awaitsQuarantine =

@@ -123,8 +123,8 @@ extension Waiting {
 
     /// Without wait queues, the tasks of one process could keep the lock for ever. So after a fallback delay they pause once.
     private mutating func turnOfNewHead(_ index: Int, at context: inout Context) -> Turn {
-        guard !context.parameters.hasQueues,
-            contentions[index].busySince <= context.now - context.parameters.fallbackDelay
+        guard !context.policy.hasQueues,
+            contentions[index].busySince <= context.now - context.policy.fallbackDelay
         else { return .tryNow }
         contentions[index].busySince = .distantFuture
         return .pause(until: context.now + context.policy.retryDelay(random: context.random()))

@@ -12,7 +12,7 @@ struct InboxTests {
     private var acquire: Driver.Message { .acquire(LockRequest(), "a", request) }
 
     private var release: Driver.Message {
-        var engine = Engine(Parameters(nodes: 1))
+        var engine = Engine(Policy(stores: [.redis]))
         return .release(engine.newLock()!)
     }
 

@@ -97,34 +97,31 @@ struct ConfigurationTests {
         configuration.retryJitter = .nanoseconds(7)
         configuration.driftFactor = 0.02
         configuration.lossMargin = .milliseconds(33)
-        let parameters = try configuration.parameters(nodes: 5)
-        #expect(parameters.nodes == 5)
-        #expect(parameters.nodeTimeout == .milliseconds(250))
-        #expect(parameters.connectTimeout == .milliseconds(1_500))
-        #expect(parameters.silenceTimeout == .seconds(3))
-        #expect(parameters.retryDelay == .microseconds(1_500))
-        #expect(parameters.retryJitter == Nanoseconds(7))
-        #expect(parameters.driftPartsPerMillion == 20_000)
-        #expect(parameters.lossMargin == .milliseconds(33))
-        #expect(!parameters.reports)
-        configuration.observe { _ in }
-        #expect(try configuration.parameters(nodes: 5).reports)
+        let settings = configuration.settings
+        #expect(settings.nodeTimeout == .milliseconds(250))
+        #expect(settings.connectTimeout == .milliseconds(1_500))
+        #expect(Policy(settings, stores: [.redis]).silenceTimeout == .seconds(3))
+        #expect(settings.retryDelay == .microseconds(1_500))
+        #expect(settings.retryJitter == Nanoseconds(7))
+        #expect(settings.driftPartsPerMillion == 20_000)
+        #expect(settings.lossMargin == .milliseconds(33))
     }
 
     @Test("The defaults are those that are documented")
     func defaults() throws {
-        let parameters = try Redlock.Configuration().parameters(nodes: 3)
-        #expect(parameters.nodeTimeout == .milliseconds(500))
-        #expect(parameters.silenceTimeout == .seconds(5) && parameters.reconnectWait == .seconds(2))
-        #expect(parameters.driftPartsPerMillion == 10_000)
-        #expect(parameters.lossMargin == nil)
+        let settings = Redlock.Configuration().settings
+        #expect(settings.nodeTimeout == .milliseconds(500))
+        #expect(
+            Policy(settings, stores: [.redis]).silenceTimeout == .seconds(5) && settings.connectTimeout == .seconds(2))
+        #expect(settings.driftPartsPerMillion == 10_000)
+        #expect(settings.lossMargin == nil)
     }
 
     @Test("The drift factor is rounded up to whole millionths")
     func roundedDrift() throws {
         var configuration = Redlock.Configuration()
         configuration.driftFactor = 0.000_000_1
-        #expect(try configuration.parameters(nodes: 1).driftPartsPerMillion == 1)
+        #expect(configuration.settings.driftPartsPerMillion == 1)
     }
 
     @Test("A key consists of the prefix and the name")

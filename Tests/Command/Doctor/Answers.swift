@@ -85,9 +85,7 @@ struct Answers {
     }
 
     func report(_ expected: Expectations = Expectations()) -> ServerReport {
-        var parameters = Parameters(nodes: 5)
-        parameters.quarantines = expected.quarantines
-        return ServerReport(made, parameters: parameters)
+        return ServerReport(made, policy: expected.policy)
     }
 
     func findings(_ expected: Expectations = Expectations()) -> [Finding] {

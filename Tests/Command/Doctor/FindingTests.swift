@@ -169,7 +169,9 @@ struct FindingTests {
             $0.clockOffset = 180_000; $0.roundTrips = [300_000]
         }
         var expected = Expectations()
-        expected.nodeTimeout = .seconds(10)
+        var settings = Settings.standard
+        settings.nodeTimeout = .seconds(10)
+        expected.policy = Policy(settings, stores: [.redis])
         #expect(far.findings(expected).map(\.code) == [.clockUnclear])
         #expect(healthy { $0.clockOffset = 99_000 }.codes == [])
         #expect(healthy { $0.clockOffset = -101_000 }.codes == [.clockOff])
@@ -204,7 +206,9 @@ struct FindingTests {
         ] as [@Sendable (inout Answers) -> Void])
     func durability(change: @Sendable (inout Answers) -> Void) {
         var expected = Expectations()
-        expected.quarantines = false
+        var settings = Settings.standard
+        settings.quarantines = false
+        expected.policy = Policy(settings, stores: [.redis])
         #expect(healthy().findings(expected) == [] && healthy(change).codes == [.forgetsRuns])
         #expect(healthy(change).findings(expected).map(\.code) == [.notDurable])
     }
@@ -250,7 +254,7 @@ struct FindingTests {
         answers.permissions = [reply]
         answers.clock = []
         let report = NodeReport(
-            node: "a:1", host: nil, outcome: .success(ServerReport(answers, parameters: Parameters(nodes: 1))))
+            node: "a:1", host: nil, outcome: .success(ServerReport(answers, policy: Policy(stores: [.redis]))))
         #expect(Diagnosis([report], Expectations()).findings.isEmpty == false)
     }
 

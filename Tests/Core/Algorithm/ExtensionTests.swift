@@ -93,7 +93,7 @@ struct ExtensionTests {
                 script.extend(lock)
                 script.reply(0...1, .error("BUSY"))
             }
-            script.advance(by: .milliseconds(100))
+            script.advance(by: script.policy.nodeTimeout)
             // This answers the first extension; the answer to the second never comes.
             script.reply(2, .granted)
             _ = script.takeAnswers()
@@ -130,10 +130,15 @@ struct ExtensionTests {
             let caller = script.extend(lock)
             script.pause(until: end)
             script.reply(0, .granted)
-            let refusal = ExtensionRefusal(reason: .expired, votes: [.granted])
+            // The first probe was due after 1 s.
+            let pause = Nanoseconds.milliseconds(8_850)
+            let refusal = ExtensionRefusal(reason: .expired, votes: [.granted], pause: pause)
             #expect(script.takeAnswers() == [.notExtended(lock, refusal, [caller])])
             script.timer()
-            #expect(script.takeAnswers() == [.lost(lock, Loss(reason: .expired, validUntil: end, votes: [.granted]))])
+            #expect(
+                script.takeAnswers() == [
+                    .lost(lock, Loss(reason: .expired, validUntil: end, votes: [.granted], pause: pause))
+                ])
         }
     }
 
@@ -159,8 +164,7 @@ struct ExtensionTests {
             script.pause(for: .milliseconds(9_898))
             let caller = script.extend(lock)
             var refusal = ExtensionRefusal(reason: .expired, votes: [.pending])
-            // The call was due at the loss, one margin before the end.
-            refusal.pause = .seconds(1)
+            refusal.pause = .milliseconds(9_898) - script.policy.probeInterval
             #expect(script.takeAnswers() == [.notExtended(lock, refusal, [caller])])
             #expect(script.unanswered(0) == [])
         }
@@ -347,7 +351,7 @@ extension ExtensionTests {
             _ = script.takeAnswers()
             let caller = script.extend(lock)
             var refusal = ExtensionRefusal(reason: .expired, votes: [.pending])
-            refusal.pause = .seconds(11) - .milliseconds(8_898)
+            refusal.pause = .seconds(11) - script.policy.probeInterval
             #expect(script.takeAnswers() == [.notExtended(lock, refusal, [caller])])
         }
     }
@@ -408,7 +412,7 @@ extension ExtensionTests {
             let failed = script.now
             #expect(script.unanswered(0) == [])
             // A twentieth of the TTL, plus a random part of at most the same length.
-            let again = script.nextDeadline
+            let again = script.engine.requests.deadline
             #expect(again - failed >= .milliseconds(400))
             #expect(again - failed <= .milliseconds(800))
             script.advance(to: again)

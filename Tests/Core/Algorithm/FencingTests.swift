@@ -117,9 +117,8 @@ struct FencingTests {
     func quarantinedOwner() {
         play(
             nodes: 3,
+            checks: .scripted,
             {
-                $0.watchesClocks = true
-                $0.quarantines = true
                 $0.nodeTimeout = .seconds(3)
             }
         ) { script in
@@ -167,7 +166,7 @@ struct FencingTests {
                 if case .verb(.acquire(_, .fenced(let number))) = $0 { number } else { nil }
             }
             try #require(numbers.count == 2)
-            #expect(numbers[1] - 5_000 == 203_000)
+            #expect(numbers[1] - 5_000 == 1_000)
         }
     }
 
@@ -490,10 +489,10 @@ struct FencingTests {
     @Test("A raise is awaited until the patience of its attempt ends")
     func nodeTimeout() {
         play(nodes: 1) { script in
-            script.acquire(wallClock: 5_000)
+            script.acquire(attempts: 1, wallClock: 5_000)
             script.advance(by: .milliseconds(60))
             script.reply(0, .tooLow(9_000))
-            script.advance(by: .milliseconds(539))
+            script.advance(by: script.policy.longestAttempt - .milliseconds(61))
             #expect(script.takeAnswers() == [])
             script.advance(by: .milliseconds(1))
             #expect(refusal(script.takeAnswers()) == Refusal(reason: .unavailable, attempts: 1, votes: [.timedOut]))
@@ -533,14 +532,14 @@ struct FencingTests {
             script.acquire(ttl: .seconds(10), wait: .seconds(5), wallClock: 5_000)
             script.reply(0, .tooLow(9_000))
             #expect(script.unanswered(0).map(\.operation) == [.verb(.raise(to: 9_001))])
-            script.advance(by: .milliseconds(600))
+            script.advance(by: script.policy.patience)
             #expect(script.unanswered(0).map(\.operation) == [.verb(.raise(to: 9_001)), .verb(.release())])
             // The next attempt starts and fails before the node answers anything.
             script.advance(by: .milliseconds(250))
             script.reply(0, .granted)
             #expect(script.takeAnswers() == [])
             script.reply(0, .granted)
-            for _ in 0..<50 where script.unanswered(0).isEmpty { script.advance(by: .milliseconds(10)) }
+            for _ in 0..<300 where script.unanswered(0).isEmpty { script.advance(by: .milliseconds(10)) }
             guard case .verb(.acquire(_, .fenced(let number)))? = script.unanswered(0).first?.operation else {
                 return script.complain("no other attempt")
             }
@@ -553,7 +552,7 @@ struct FencingTests {
     @Test("A raise fails on a node without a connection")
     func disconnectedNode() {
         play(nodes: 2) { script in
-            script.acquire(wallClock: 5_000)
+            script.acquire(attempts: 1, wallClock: 5_000)
             script.reply(0, .tooLow(9_000))
             let gone = script.connection(0)
             #expect(gone != nil)

@@ -3,10 +3,9 @@ import Testing
 
 @testable import RedlockCore
 
-/// The node timeout is 100 ms here, so the patience is 600 ms.
 @Suite("Waiting for late nodes", .throttled(.computation))
 struct PatienceTests {
-    private let patience = Nanoseconds.milliseconds(600)
+    private let patience = Policy(nodes: 1).patience
 
     @Test("The patience is six node timeouts, up to 3 s, and never less than one")
     func length() {
@@ -14,11 +13,11 @@ struct PatienceTests {
         #expect(lengths == [600, 3_000, 3_000, 10_000].map { .milliseconds($0) })
     }
 
-    @Test("Late grants win an attempt until the patience ends", arguments: [false, true])
+    @Test("Late grants win an attempt until it has lasted for a quarantine", arguments: [false, true])
     func lateGrants(areInTime: Bool) {
         play { script in
-            script.acquire()
-            script.advance(by: patience - Nanoseconds(areInTime ? 1 : 0))
+            script.acquire(attempts: 1)
+            script.advance(by: script.policy.longestAttempt - Nanoseconds(areInTime ? 1 : 0))
             script.run()
             #expect(script.hasKey(0) == areInTime)
         }
@@ -30,7 +29,7 @@ struct PatienceTests {
             let lock = script.acquire(wait: .seconds(5))
             script.reply(0, .granted)
             script.refuse(1)
-            script.advance(by: .milliseconds(100))
+            script.advance(by: script.policy.nodeTimeout)
             #expect(script.machine(of: lock).attempt.number == 2)
         }
     }
@@ -68,7 +67,7 @@ struct PatienceTests {
             let lock = script.acquire()
             script.run()
             _ = script.adminRequest(.trialWrite)
-            script.advance(by: .milliseconds(200))
+            script.advance(by: .seconds(1))
             let caller = script.extend(lock)
             let request = script.adminRequest(.trialWrite)
             #expect(script.unanswered(0).count == 1)
@@ -83,7 +82,7 @@ struct PatienceTests {
         play(nodes: 1) { script in
             for _ in 0..<5 {
                 _ = script.adminRequest(.trialWrite)
-                script.advance(by: .milliseconds(150))
+                script.advance(by: .milliseconds(750))
                 #expect(script.engine.health(at: script.now).hasQuorum)
                 script.run()
             }
@@ -96,7 +95,7 @@ struct PatienceTests {
 
     @Test("Slow answers halve the in-flight limit once per round trip, down to 4, and timely ones raise it slowly")
     func inFlightLimit() {
-        let policy = Policy(Parameters(nodes: 1))
+        let policy = Policy(nodes: 1)
         var limit = InFlightLimit()
         func size(sentAt: Int64, answeredAt: Int64, inFlight: Int) -> Int {
             let origin = Instant(nanoseconds: 0)
@@ -104,17 +103,17 @@ struct PatienceTests {
             limit.recordAnswer(sentAt: origin + .milliseconds(sentAt), inFlight: inFlight, at: context)
             return limit.size
         }
-        #expect(size(sentAt: 0, answeredAt: 400, inFlight: 21) == 64)
-        #expect(size(sentAt: 0, answeredAt: 401, inFlight: 20) == 10)
-        #expect(size(sentAt: 0, answeredAt: 500, inFlight: 10) == 10)
-        #expect(size(sentAt: 500, answeredAt: 1_000, inFlight: 2) == 4)
-        let rising = (1...9).map { _ in size(sentAt: 1_000, answeredAt: 1_400, inFlight: 1) }
+        #expect(size(sentAt: 0, answeredAt: 2_000, inFlight: 21) == 64)
+        #expect(size(sentAt: 0, answeredAt: 2_001, inFlight: 20) == 10)
+        #expect(size(sentAt: 0, answeredAt: 2_500, inFlight: 10) == 10)
+        #expect(size(sentAt: 2_500, answeredAt: 5_000, inFlight: 2) == 4)
+        let rising = (1...9).map { _ in size(sentAt: 5_000, answeredAt: 7_000, inFlight: 1) }
         #expect(rising == [4, 4, 4, 5, 5, 5, 5, 5, 6])
     }
 
     @Test("An attempt that never left the client is not released on the node")
     func unsentAttempt() {
-        QuarantineTests.play({ $0.confirmed = NodeSet(0) }) { script in
+        QuarantineTests.play { script in
             script.run(for: .seconds(10))
             script.cancel(script.acquire())
             script.run()
@@ -128,7 +127,7 @@ struct PatienceTests {
             var request = AdminRequest.trialWrite
             request.outlastsPatience = outlastsPatience
             let id = script.adminRequest(request)
-            for _ in 0..<2 { script.advance(by: patience) }
+            script.advance(by: patience + .seconds(1))
             script.reply(0, .granted)
             #expect(script.answers(id)?.map(\.isSuccess) == [outlastsPatience])
         }

@@ -63,7 +63,7 @@ struct ReleaseTests {
             let lock = script.hold()
             script.release(lock)
             script.reply(0, .granted)
-            script.advance(by: .milliseconds(600) - Nanoseconds(1))
+            script.advance(by: script.policy.patience - Nanoseconds(1))
             #expect(script.takeAnswers() == [])
             script.advance(by: Nanoseconds(1))
             #expect(script.takeAnswers() == [.released(lock)])

@@ -67,7 +67,7 @@ struct VoteTests {
         "a quorum is met or out of reach, never both, and one of them once all nodes have voted",
         arguments: 1...Limits.nodes)
     func quorum(nodes: Int) {
-        let policy = Policy(Parameters(nodes: nodes))
+        let policy = Policy(nodes: nodes)
         let needed = Rules.quorum(of: nodes)
         for granted in 0...nodes {
             for refused in 0...nodes - granted {

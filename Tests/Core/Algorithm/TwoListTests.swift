@@ -12,7 +12,7 @@ struct TwoListTests {
     private static func set(_ nodes: Int...) -> NodeSet { nodes.reduce(into: NodeSet()) { $0.insert($1) } }
 
     private func play(script: (Script) throws -> Void) rethrows {
-        try RedlockCoreTests.play(nodes: 5, { $0.lists = Self.lists }, script: script)
+        try RedlockCoreTests.play(nodes: 5, lists: Self.lists, script: script)
     }
 
     @Test("A lock needs more than half of the nodes of both lists")
@@ -79,14 +79,10 @@ struct TwoListTests {
 
     @Test("The least number of nodes for a quorum counts a common node once")
     func least() {
-        var parameters = Parameters(nodes: 5)
-        #expect(parameters.quorum == 3)
-        parameters.lists = Self.lists
-        #expect(parameters.quorum == 3)
-        parameters.lists = [Self.set(0, 1), Self.set(2, 3, 4)]
-        #expect(parameters.quorum == 4)
-        parameters.lists = [Self.set(0, 1, 2, 3, 4), Self.set(0, 1, 2, 3)]
-        #expect(parameters.quorum == 3)
+        #expect(Quorum(nodes: 5).least == 3)
+        #expect(Quorum(nodes: 5, lists: Self.lists).least == 3)
+        #expect(Quorum(nodes: 5, lists: [Self.set(0, 1), Self.set(2, 3, 4)]).least == 4)
+        #expect(Quorum(nodes: 5, lists: [Self.set(0, 1, 2, 3, 4), Self.set(0, 1, 2, 3)]).least == 3)
     }
 
     @Test(

@@ -34,10 +34,10 @@ struct VetoTests {
         play { script in
             if !isFirstDial { script.connected(2) }
             let lock = attempt(script)
-            script.advance(by: .milliseconds(isFirstDial ? 900 : 90))
+            script.advance(by: .milliseconds(isFirstDial ? 1_900 : 490))
             #expect(script.takeAnswers() == [])
             if isFirstDial { script.connected(2) }
-            if refuses { script.refuse(2) } else { script.serve(2) }
+            if refuses { script.refuseAll() } else { script.serve(2) }
             #expect(refuses ? script.refusal(of: lock)?.reason == .heldByAnother : script.wasGranted(lock))
         }
     }
@@ -52,8 +52,8 @@ struct VetoTests {
             if absence == .unreachable || absence == .redialled { script.disconnect(2) }
             if absence == .redialled { script.advance(by: Limits.firstReconnectDelay) }
             let lock = attempt(script, workload: workload)
-            if absence == .failing { script.reply(2, .failed(.other, "OOM")) }
-            if absence == .silent { script.advance(by: .milliseconds(100)) }
+            if absence == .failing { script.refuseAll { _ in .failed(.other, "OOM") } }
+            if absence == .silent { script.advance(by: script.policy.nodeTimeout) }
             #expect(script.wasGranted(lock) == (workload == .request))
         }
     }

@@ -84,7 +84,7 @@ struct AdoptionTests {
             let ownerID = try detached(script)
             let first = script.adopt(ownerID)
             script.serve(0)
-            script.advance(by: .milliseconds(600))
+            script.advance(by: script.policy.patience)
             #expect(refusal(of: first, script)?.reason == .unavailable)
             for node in 1..<3 { script.serve(node) }
             #expect((0..<3).allSatisfy { script.hasKey($0) })

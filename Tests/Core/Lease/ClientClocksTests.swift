@@ -7,7 +7,7 @@ import Testing
 @Suite(.throttled(.computation))
 struct ClientClocksTests {
     private static func play(_ script: (Script, LockID) throws -> Void, autoRenew: Bool = false) rethrows {
-        try RedlockCoreTests.play(nodes: 3, { $0.watchesClocks = true }) { stage in
+        try RedlockCoreTests.play(nodes: 3) { stage in
             stage.wallLead = .seconds(1_700_000_000)
             for node in 0..<3 { stage.serve(node) }
             let lock = stage.acquire(ttl: .seconds(10), autoRenew: autoRenew)
@@ -131,7 +131,7 @@ struct ClientClocksTests {
 
     @Test("Without the clock watch, client clocks are not compared")
     func guardOff() {
-        RedlockCoreTests.play { script in
+        RedlockCoreTests.play({ $0.watchesClocks = false }) { script in
             script.wallLead = .zero
             let lock = script.hold()
             Self.gain(script, .seconds(100))
@@ -143,7 +143,7 @@ struct ClientClocksTests {
     @Test("A gain is measured exactly after a long time without a reading")
     func exactGain() {
         var clocks = ClientClocks()
-        let (policy, start) = (Policy(Parameters(nodes: 1)), Instant(nanoseconds: 0))
+        let (policy, start) = (Policy(nodes: 1), Instant(nanoseconds: 0))
         _ = clocks.detectGain(wall: 0, at: Context(now: start, policy: policy))
         let gain = clocks.detectGain(wall: 120_000_000, at: Context(now: start + .seconds(100), policy: policy))
         #expect(gain == .seconds(20))
@@ -163,7 +163,7 @@ struct ClientClocksTests {
     func clientGain(gain: Int64) {
         let origin = Instant(nanoseconds: 0)
         var clocks = ClientClocks()
-        let policy = Policy(Parameters(nodes: 1))
+        let policy = Policy(nodes: 1)
         _ = clocks.detectGain(wall: 0, at: Context(now: origin, policy: policy))
         let found = clocks.detectGain(wall: 1_000_000 + gain, at: Context(now: origin + .seconds(1), policy: policy))
         #expect((found != nil) == (gain > 12_000))

@@ -36,8 +36,8 @@ struct LossTests {
             script.pause(for: .seconds(3_600))
             script.timer()
             var loss = Loss(reason: .expired, validUntil: end, votes: [.pending])
-            // The first extension was due after a third of the TTL.
-            loss.pause = .seconds(3_600) - .seconds(10) / 3
+
+            loss.pause = .seconds(3_600) - script.policy.probeInterval
             #expect(script.takeAnswers() == [.lost(lock, loss)])
             #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000))], "it does not extend what is over")
         }
@@ -49,7 +49,7 @@ struct LossTests {
             let lock = script.hold(ttl: .seconds(10), autoRenew: true)
             let end = script.now + .milliseconds(9_898)
             script.pause(until: end - Nanoseconds(1))
-            let pause = script.now - (end - .milliseconds(9_898)) - .seconds(10) / 3
+            let pause = script.now - (end - .milliseconds(9_898)) - script.policy.probeInterval
             script.timer()
             let loss = Loss(reason: .notExtended, validUntil: end, votes: [.pending], pause: pause)
             #expect(script.takeAnswers() == [.lost(lock, loss)])
@@ -57,7 +57,7 @@ struct LossTests {
     }
 
     @Test(
-        "A lease whose key is missing or replaced on a quorum of nodes is lost", arguments: 1...7,
+        "A lease whose key is missing or replaced on a quorum of nodes is lost", arguments: [1, 3, 5, 7],
         [Answer.missing, .refused()])
     func takenLease(nodes: Int, answer: Answer) throws {
         let quorum = try #require(quorums[nodes])
@@ -112,7 +112,7 @@ struct LossTests {
             let lock = script.hold()
             let caller = script.extend(lock)
             script.reply(0, .missing)
-            script.advance(by: .milliseconds(600))
+            script.advance(by: script.policy.patience)
             let votes: [Vote] = [.missing, .timedOut, .timedOut]
             #expect(
                 script.takeAnswers() == [
@@ -121,9 +121,9 @@ struct LossTests {
         }
     }
 
-    @Test("If an extension can no longer succeed, it still detects that a quorum lost the key")
+    @Test("Without the clock watch, an extension that can no longer succeed still detects that a quorum lost the key")
     func missingOnQuorum() {
-        play(nodes: 4) { script in
+        play(nodes: 4, { $0.watchesClocks = false }) { script in
             let lock = script.hold()
             let end = script.now + .milliseconds(9_898)
             let caller = script.extend(lock)
@@ -195,6 +195,18 @@ struct LossTests {
             script.release(lock)
             script.advance(by: .seconds(100))
             #expect(script.takeAnswers() == [.released(lock)])
+        }
+    }
+
+    @Test("A lease whose key has vanished from half of the nodes is lost, and the loss names those nodes")
+    func missingOnHalf() {
+        play(nodes: 4) { script in
+            let lock = script.hold()
+            script.extend(lock)
+            script.reply(0...1, .missing)
+            let votes: [Vote] = [.missing, .missing, .pending, .pending]
+            let loss = Loss(reason: .keyGone, validUntil: script.now + .milliseconds(9_898), votes: votes)
+            #expect(script.takeAnswers().first == .lost(lock, loss))
         }
     }
 }

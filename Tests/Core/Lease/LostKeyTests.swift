@@ -186,7 +186,7 @@ struct LostKeyTests {
 
     @Test("A lease that was asked for before the nodes were connected also reveals a lost key")
     func firstLease() {
-        RedlockCoreTests.play(connected: false, { $0.watchesClocks = true }) { script in
+        RedlockCoreTests.play(connected: false, checks: .scripted) { script in
             let lock = script.acquire()
             script.advance(by: .milliseconds(10))
             for node in 0..<3 { script.connected(node) }

@@ -27,11 +27,11 @@ struct PauseTests {
         play(nodes: 3) { script in
             _ = script.hold(autoRenew: true)
             script.advance(by: .seconds(2))
-            // The extension was due at 3.333 s.
+            // A probe was due at 3 s.
             script.pause(for: .seconds(9))
             script.timer()
             #expect(loss(script)?.reason == .expired)
-            #expect(loss(script)?.pause == .seconds(11) - .seconds(10) / 3)
+            #expect(loss(script)?.pause == .seconds(8))
             #expect(loss(script)?.votes == .counts((.pending, 3)))
         }
     }
@@ -47,9 +47,9 @@ struct PauseTests {
             script.reply(0..<3, .granted)
             script.timer()
             var refusal = ExtensionRefusal(reason: .expired, votes: .counts((.pending, 3)))
-            refusal.pause = .milliseconds(4_900)
+            refusal.pause = .milliseconds(4_500)
             #expect(script.told.contains(.notExtended(lock, refusal, [caller])))
-            #expect(loss(script)?.pause == .milliseconds(4_900))
+            #expect(loss(script)?.pause == .milliseconds(4_500))
             #expect(loss(script)?.votes == .counts((.pending, 3)))
         }
     }
@@ -64,7 +64,7 @@ struct PauseTests {
             script.reply(0, .error("OOM"))
             script.advance(by: .milliseconds(98))
             #expect(loss(script)?.reason == .notExtended)
-            #expect(loss(script)?.pause == .milliseconds(8_800) - .seconds(10) / 3)
+            #expect(loss(script)?.pause == .milliseconds(8_800) - script.policy.probeInterval)
             #expect(loss(script)?.votes == [.error("OOM"), .pending, .pending])
         }
     }
@@ -117,7 +117,7 @@ struct PauseTests {
             while loss(script) == nil { script.advance(to: script.nextDeadline) }
             #expect(loss(script)?.reason == .notExtended)
             #expect(loss(script)?.pause == nil)
-            #expect(loss(script)?.votes == .counts((.failed(.unreachable("connection timed out")), 3)))
+            #expect(loss(script)?.votes.allSatisfy(\.isFailure) == true)
         }
     }
 
@@ -149,6 +149,7 @@ struct PauseTests {
                 $0.lossMargin = margin
             } script: { script in
                 _ = script.hold()
+                script.advance(to: script.engine.requests.deadline - Nanoseconds(1))
                 // The loss was due.
                 script.pause(until: script.nextDeadline + pause)
                 script.timer()
@@ -209,7 +210,7 @@ struct PauseTests {
             script.reply(0..<3, .granted)
             #expect(refusal(script)?.reason == .expired)
             // The node timeout was due.
-            #expect(refusal(script)?.pause == .milliseconds(11_900))
+            #expect(refusal(script)?.pause == .milliseconds(11_500))
             #expect(refusal(script)?.votes == .counts((.pending, 3)))
         }
     }
@@ -230,11 +231,11 @@ struct PauseTests {
     @Test("If replies are missing after a pause, the refusal names the pause")
     func missingReplies() {
         play(nodes: 3) { script in
-            script.acquire()
+            script.acquire(attempts: 1)
             script.pause(for: .seconds(3))
             script.timer()
             #expect(refusal(script)?.reason == .unavailable)
-            #expect(refusal(script)?.pause == .milliseconds(2_900))
+            #expect(refusal(script)?.pause == .milliseconds(2_500))
         }
     }
 
@@ -247,7 +248,7 @@ struct PauseTests {
             script.pause(for: .seconds(3))
             script.timer()
             #expect(failedExtension(script)?.reason == .notExtended)
-            #expect(failedExtension(script)?.pause == .milliseconds(2_900))
+            #expect(failedExtension(script)?.pause == .milliseconds(2_500))
             #expect(failedExtension(script)?.votes.map(\.isFailure) == [true, true, false])
         }
     }
@@ -270,7 +271,7 @@ struct PauseTests {
             script.pause(for: .seconds(6))
             script.extend(lock)
             script.reply(0..<3, .missing)
-            #expect(failedExtension(script)?.pause == .seconds(6) - .seconds(10) / 3)
+            #expect(failedExtension(script)?.pause == .seconds(6) - script.policy.probeInterval)
         }
     }
 

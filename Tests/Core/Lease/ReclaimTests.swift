@@ -11,8 +11,8 @@ struct ReclaimTests {
     private func play(
         nodes: Int = 1, replicas: Int? = nil, for workload: Workload = .request, script: (Script, LockID) throws -> Void
     ) rethrows {
-        try QuarantineTests.play(nodes: nodes, { $0.confirmed = NodeSet(first: nodes) }) { stage in
-            stage[server: 0].followingReplicas = replicas
+        try QuarantineTests.play(nodes: nodes) { stage in
+            for node in 0..<nodes { stage[server: node].followingReplicas = replicas }
             let lock = stage.acquire(autoRenew: true, workload: workload)
             stage.run(for: .seconds(1))
             try script(stage, lock)
@@ -155,7 +155,7 @@ struct ReclaimTests {
 
     @Test("A replica may have another clock than its primary")
     func otherClock() {
-        QuarantineTests.play({ $0.watchesClocks = true }) { script in
+        QuarantineTests.play { script in
             script.acquire(autoRenew: true)
             script.run(for: .seconds(2))
             script.setClock(0, by: .seconds(5))
@@ -317,8 +317,7 @@ struct ReclaimTests {
             script[server: 0].record = nil
             script.advance(by: .seconds(1))
             script.stall(0)
-            let probe = script.unanswered(0)[0]
-            script.reply(0, script.execute(probe, on: 0))
+            for check in script.unanswered(0).prefix(2) { script.reply(0, script.execute(check, on: 0)) }
             script.advance(by: .milliseconds(1))
             #expect(script.awaitsVote(of: 0))
         }
@@ -344,7 +343,7 @@ struct ReclaimTests {
             let next = script.acquire()
             // Node 2 is late with its probe, while the acquire waits for the confirmations.
             for node in 0...1 { script.serve(node) }
-            script.advance(by: .milliseconds(150))
+            script.advance(by: script.policy.nodeTimeout)
             script.serve(2)
             for node in 0...2 { script.answerConfirmation(node) }
             for node in 0...1 { script.serve(node) }
@@ -361,7 +360,7 @@ extension Script {
         var write = AdminRequest.trialWrite
         write.nodes = NodeSet(node)
         adminRequest(write)
-        advance(by: .milliseconds(150))
+        advance(by: policy.nodeTimeout)
     }
 
     fileprivate func awaitsVote(of node: Int) -> Bool { unanswered(node).contains { $0.verb != nil } }

@@ -241,7 +241,7 @@ struct RepairTests {
         play { script in
             let lock = script.acquire()
             script.reply(0..<2, .granted)
-            script.advance(by: .milliseconds(100))
+            script.advance(by: script.policy.nodeTimeout)
             #expect(script.session(of: lock).repairs.deadline(for: script.machine(of: lock).lease) < .distantFuture)
             script.reply(2, .granted)
             #expect(script.session(of: lock).repairs.deadline(for: script.machine(of: lock).lease) == .distantFuture)
@@ -266,7 +266,7 @@ struct RepairTests {
 
     @Test("A node is repaired only after its vote in the last round, whatever it said before", arguments: 0...2)
     func pendingVote(extensions: Int) {
-        play(nodes: 3, { ($0.nodeTimeout, $0.silenceTimeout) = (.seconds(5), .seconds(60)) }) { script in
+        play(nodes: 3, { $0.nodeTimeout = .seconds(5) }) { script in
             let lock = script.acquire()
             script.reply(0..<2, .granted)
             for _ in 0..<extensions {
@@ -385,10 +385,9 @@ extension RepairTests {
 
     @Test("A node with many open commands gets no repair")
     func busyNode() {
-        func patiently(_ parameters: inout Parameters) {
-            parameters.nodeTimeout = .seconds(20)
-            parameters.silenceTimeout = .seconds(60)
-            parameters.inFlightLimit = Limits.inFlightLimit.upperBound...Limits.inFlightLimit.upperBound
+        func patiently(_ settings: inout Settings) {
+            settings.nodeTimeout = .seconds(20)
+            settings.inFlightLimit = Limits.inFlightLimit.upperBound...Limits.inFlightLimit.upperBound
         }
         play(nodes: 3, patiently) { script in
             _ = script.acquire(ttl: .seconds(100))

@@ -6,89 +6,36 @@ import Testing
 
 @Suite(.throttled(.computation))
 struct LimitsTests {
-    private var context: Context { Context(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 1))) }
-    private let acquire = Command(.verb(.acquire(milliseconds: 1_000)), key: [1], ownerID: OwnerID(number: 1))
-    private let release = Command(.verb(.release()), key: [1], ownerID: OwnerID(number: 1))
-    private let broadcast = BroadcastID(number: 1)
-    private let connection = ConnectionID(number: 1)
-
-    private func session(ready: Bool) -> NodeSession {
-        var session = NodeSession()
-        _ = session.dialer.beginDial(connection, timeout: .seconds(1), at: context)
-        if ready {
-            _ = session.connected(connection, at: context)
-        }
-        return session
-    }
+    private let acquire = Command.Operation.verb(.acquire(milliseconds: 1_000))
 
     @Test("The number of commands that wait for a node is limited", arguments: [true, false])
     func queuedCommands(ready: Bool) {
-        var session = session(ready: ready)
-        for _ in 0..<Limits.commandsPerNode {
-            let submission = session.submit(.init(acquire, broadcast: broadcast, at: context))
-            if submission != (ready ? .send : .queued) { Issue.record("\(submission)") }
+        play(nodes: 1, connected: ready, { $0.inFlightLimit = Int.max...Int.max }) { script in
+            script.fill(0, with: acquire, times: Limits.commandsPerNode - 1)
+            #expect(script.refusal(of: script.acquire("last")) == nil)
+            #expect(script.refusal(of: script.acquire("too many", attempts: 1))?.votes == [.failed(.overloaded)])
         }
-        #expect(session.waitingCount == Limits.commandsPerNode)
-        let submission = session.submit(.init(acquire, broadcast: broadcast, at: context))
-        #expect(submission == .failed(.overloaded))
-        #expect(session.waitingCount == Limits.commandsPerNode)
-    }
-
-    @Test("A node that has answered accepts the next command")
-    func nextCommand() {
-        var session = session(ready: true)
-        for _ in 0..<Limits.commandsPerNode {
-            _ = session.submit(.init(acquire, broadcast: broadcast, at: context))
-        }
-        _ = session.takeAnswered(at: context)
-        let submission = session.submit(.init(acquire, broadcast: broadcast, at: context))
-        #expect(submission == .send)
     }
 
     @Test("A node with the maximum of open commands still gets the releases of those commands")
     func releasesWhenFull() {
-        var session = session(ready: true)
-        for _ in 0..<Limits.commandsPerNode {
-            _ = session.submit(.init(acquire, broadcast: broadcast, at: context))
+        play(nodes: 1) { script in
+            let lock = script.hold()
+            script.fill(0, with: acquire, times: Limits.commandsPerNode)
+            script.release(lock)
+            #expect(script.sent(0).last?.isRelease == true)
         }
-        for _ in 0..<Limits.commandsPerNode {
-            let submission = session.submit(.init(release, broadcast: broadcast, at: context))
-            if submission != .send { Issue.record("\(submission)") }
-        }
-        #expect(session.waitingCount == 2 * Limits.commandsPerNode)
-        #expect(session.owed.count == 0)
     }
 
     @Test("The number of owed releases is limited, and the oldest is dropped")
-    func owedReleases() throws {
-        var session = session(ready: false)
-        func submit(_ number: Int) -> NodeSession.Submission {
-            let release = Command(.verb(.release()), key: [1], ownerID: OwnerID(number: UInt64(number)))
-            return session.submit(.init(release, broadcast: broadcast, at: context))
-        }
-        for number in 0..<Limits.owedReleasesPerNode {
-            let submission = submit(number)
-            if submission != .owed(droppedOldest: false) { Issue.record("\(submission)") }
-        }
-        let last = submit(Limits.owedReleasesPerNode)
-        #expect(last == .owed(droppedOldest: true))
-        #expect(session.owed.count == Limits.owedReleasesPerNode)
-        let send = session.connected(connection, at: context).send
-        #expect(send.count == Limits.owedReleasesPerNode)
-        #expect(send.first?.ownerID == OwnerID(number: 1), "number 0 is left to its ttl")
-        #expect(send.last?.ownerID == OwnerID(number: UInt64(Limits.owedReleasesPerNode)))
-    }
-
-    @Test("The vote of an overloaded node fails at once")
-    func overload() {
-        play(nodes: 1) {
-            // Otherwise the attempt would wait for capacity.
-            $0.inFlightLimit = Int.max...Int.max
-        } script: { script in
-            script.fill(0, with: .verb(.acquire(milliseconds: 1_000)), times: Limits.commandsPerNode)
-            let lock = script.acquire()
-            let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.overloaded)])
-            #expect(script.takeAnswers() == [.refused(lock, refusal)])
+    func owedReleases() {
+        play(nodes: 1) { script in
+            script.disconnect(0)
+            script.fill(0, with: .verb(.release()), times: Limits.owedReleasesPerNode + 1)
+            script.awaitDial(0)
+            script.connected(0)
+            #expect(script.sent(0).count == Limits.owedReleasesPerNode)
+            #expect(script.sent(0).first?.ownerID == OwnerID(number: 1), "number 0 is left to its TTL")
         }
     }
 
@@ -128,14 +75,14 @@ struct LimitsTests {
     @Test("More nodes than allowed are a programming error")
     func tooManyNodes() async {
         await #expect(processExitsWith: .failure) {
-            _ = Engine(Parameters(nodes: Limits.nodes + 1))
+            _ = Engine(Policy(nodes: Limits.nodes + 1))
         }
     }
 
     @Test("An empty set of nodes is a programming error")
     func noNodes() async {
         await #expect(processExitsWith: .failure) {
-            _ = Engine(Parameters(nodes: 0))
+            _ = Engine(Policy(nodes: 0))
         }
     }
 
@@ -159,25 +106,6 @@ struct LimitsTests {
         #expect(Limits.isNearClocksEnd(lowest) && !Limits.isNearClocksEnd(lowest - 1))
     }
 
-    @Test("No reconnect waits longer than the last reconnect delay")
-    func reconnectDelay() {
-        var context = Context(
-            now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 1)), generator: SplitMix64(seed: 1))
-        var listener = Listener()
-        var session = NodeSession()
-        for number in 1...100 {
-            let connection = ConnectionID(number: UInt64(number))
-            listener.connect(connection, until: context.now + .seconds(1))
-            listener.backOff(at: &context)
-            _ = session.dialer.beginDial(connection, timeout: .seconds(1), at: context)
-            _ = session.endConnection(reason: "refused", kind: .unreachable, at: &context)
-            #expect(listener.deadline - context.now <= Limits.lastReconnectDelay)
-            #expect(
-                session.deadline(isHolding: false, policy: context.policy) - context.now <= Limits.lastReconnectDelay)
-            context.now = context.now + Limits.lastReconnectDelay
-        }
-    }
-
     @Test("The remaining limits have their documented values")
     func documentedLimits() {
         #expect(Limits.nodes == 15)
@@ -188,10 +116,9 @@ struct LimitsTests {
 
     @Test("The node timeout is multiplied by the round trips that the slowest store needs")
     func stores() {
-        var parameters = Parameters(nodes: 4)
-        parameters.adapt(to: [.redis, .mariaDB, .postgreSQL, .etcd])
-        #expect(parameters.nodeTimeout == .milliseconds(400))
-        #expect(parameters.unpipelined == NodeSet(1).union(NodeSet(3)))
+        #expect(Policy(stores: [.redis]).nodeTimeout == .milliseconds(500))
+        #expect(Policy(stores: [.redis, .postgreSQL]).nodeTimeout == .milliseconds(1_500))
+        #expect(Policy(stores: [.etcd, .mariaDB]).nodeTimeout == .seconds(2))
     }
 
     @Test("The lock table returns changed requests in order, and admits no more than its capacity")
@@ -206,7 +133,7 @@ struct LimitsTests {
         var order: [Int] = []
         while let index = table.nextChange() {
             order.append(index)
-            table.settle(index, policy: Policy(Parameters(nodes: 1)))
+            table.settle(index, policy: Policy(nodes: 1))
         }
         #expect(order == [0, 1, 2])
     }

@@ -6,7 +6,7 @@ import Testing
 /// More requests than the nodes answer at once, and a process that is late.
 @Suite(.throttled(.computation))
 struct LoadTests {
-    private func narrow(_ parameters: inout Parameters) { parameters.inFlightLimit = 1...1 }
+    private func narrow(_ settings: inout Settings) { settings.inFlightLimit = 1...1 }
 
     private func names(_ commands: [Command]) -> [String] { commands.map { String(decoding: $0.key, as: UTF8.self) } }
 
@@ -24,16 +24,16 @@ struct LoadTests {
 
     // MARK: Stalled nodes, and the end of a wait for capacity
 
-    @Test("A stall refuses a new request at once, but not those that wait for capacity")
+    @Test("A stall fails a new attempt at once, but not those that wait for capacity")
     func stallAndBacklog() {
         play(nodes: 1, { $0.inFlightLimit = 4...4 }) { script in
             script.acquire("a")
-            script.advance(by: .milliseconds(100))
-            #expect(script.refusal(of: script.acquire("b"))?.reason == .unavailable)
+            script.advance(by: script.policy.nodeTimeout)
+            #expect(script.refusal(of: script.acquire("b", attempts: 1))?.reason == .unavailable)
         }
         play(nodes: 1, { $0.inFlightLimit = 4...4 }) { script in
             let last = ["a", "b", "c", "d", "e"].map { script.acquire($0) }[4]
-            script.advance(by: .milliseconds(100))
+            script.advance(by: script.policy.nodeTimeout)
             for _ in 0..<3 { script.reply(0, .granted) }
             script.reply(0, .granted)
             #expect(script.refusal(of: last) == nil)
@@ -47,7 +47,7 @@ struct LoadTests {
         play(nodes: 1, { $0.inFlightLimit = 4...4 }) { script in
             for key in ["a", "b", "c", "d", "e"] { script.acquire(key, wait: .seconds(5), attempts: 1) }
             // Four attempts time out.
-            script.advance(by: .milliseconds(250))
+            script.advance(by: .milliseconds(1_250))
             for _ in 0..<3 { script.reply(0, .granted) }
             #expect(!script.engine.requests.backlog.isEmpty)
             script.reply(0, .granted)
@@ -59,8 +59,8 @@ struct LoadTests {
     func votesWithoutCapacity() {
         play(nodes: 3, narrow) { script in
             script.acquire("a")
-            let lock = script.acquire("b")
-            script.advance(by: .milliseconds(400))
+            let lock = script.acquire("b", attempts: 1)
+            script.advance(by: .seconds(2))
             #expect(script.refusal(of: lock)?.votes == .counts((.failed(.stalled), 3)))
         }
     }
@@ -78,7 +78,7 @@ struct LoadTests {
             #expect(wait(first) == .seconds(60))
             script.acquire()
             script.cancel(first)
-            #expect(wait(second) == .milliseconds(400))
+            #expect(wait(second) == .seconds(2))
         }
     }
 
@@ -106,8 +106,7 @@ struct LoadTests {
 
     @Test("The end of the maximum hold is no overload, although an extension waits for capacity")
     func maximumHoldInBacklog() {
-        play(nodes: 1, { ($0.inFlightLimit, $0.nodeTimeout, $0.silenceTimeout) = (1...1, .seconds(60), .seconds(60)) })
-        {
+        play(nodes: 1, { ($0.inFlightLimit, $0.nodeTimeout) = (1...1, .seconds(60)) }) {
             script in
             let lock = script.hold(maximumHold: .seconds(5))
             script.acquire("b")
@@ -156,8 +155,8 @@ struct LoadTests {
     @Test("An outage is reported at once, also to requests that wait for capacity")
     func outage() {
         play(nodes: 1, narrow) { script in
-            script.acquire("a")
-            script.acquire("b")
+            script.acquire("a", attempts: 1)
+            script.acquire("b", attempts: 1)
             script.disconnect(0)
             #expect(script.takeAnswers().count == 2)
             #expect(overloads(script) == 0)
@@ -170,7 +169,7 @@ struct LoadTests {
             $0.inFlightLimit = 2...2
         } script: { script in
             for key in ["a", "b", "c"] { script.acquire(key, wait: .seconds(5), attempts: 1) }
-            script.advance(by: .milliseconds(600))
+            script.advance(by: script.policy.patience)
             #expect(script.takeAnswers().count == 2)
             script.serve(0)
             #expect(script.hasKey(0, "c"))
@@ -179,7 +178,7 @@ struct LoadTests {
 
     @Test("An in-flight limit doubles with each round trip of prompt answers, up to its limit")
     func growth() {
-        #expect(Parameters(nodes: 1).inFlightLimit == 64...2_048)
+        #expect(Policy(nodes: 1).inFlightLimit == 64...2_048)
         play(nodes: 1) {
             $0.inFlightLimit = 4...32
         } script: { script in
@@ -196,11 +195,11 @@ struct LoadTests {
     @Test("An in-flight limit grows with distance, not with queueing, and a stall halves it")
     func size() {
         var inFlightLimit = InFlightLimit(2...100)
-        for delay: Int64 in [60, 61, 69, 69] {
+        for delay: Int64 in [300, 301, 349, 349] {
             inFlightLimit.recordAnswer(after: .milliseconds(delay))
         }
         #expect(inFlightLimit.size == 6)
-        inFlightLimit.recordAnswer(after: .milliseconds(70))
+        inFlightLimit.recordAnswer(after: .milliseconds(350))
         #expect(inFlightLimit.size == 6)
         inFlightLimit.recordStall()
         #expect(inFlightLimit.size == 3)
@@ -210,17 +209,14 @@ struct LoadTests {
 
     @Test("A stall halves the in-flight limit once, however many commands time out")
     func oneStall() {
-        play(nodes: 1) { script in
-            var inFlightLimit = InFlightLimit(2...16)
-            for _ in 0..<14 { inFlightLimit.recordAnswer(after: .zero) }
-            var session = NodeSession(inFlightLimit: inFlightLimit)
-            let connection = ConnectionID(number: 1)
-            _ = session.dialer.beginDial(connection, timeout: .seconds(1), at: script.context)
-            _ = session.connected(connection, at: script.context)
-            for _ in 0..<3 { _ = session.submit(.init(Command(asking: .clock), at: script.context)) }
-            script.pause(for: script.engine.policy.parameters.nodeTimeout)
-            while session.handleTimer(at: script.context, isHolding: false) != nil {}
-            #expect(session.inFlight.limit.size == 8)
+        play(nodes: 1, { $0.inFlightLimit = 2...16 }) { script in
+            for key in 0..<100 { script.acquire("old \(key)") }
+            script.run()
+            for key in 0..<3 { script.acquire("late \(key)") }
+            script.advance(by: script.policy.nodeTimeout)
+            script.run()
+            for key in 0..<50 { script.acquire("new \(key)") }
+            #expect(script.unanswered(0).count == 8)
         }
     }
 
@@ -304,9 +300,9 @@ struct LoadTests {
     func refusal() {
         play(nodes: 1, narrow) { script in
             script.acquire("sent")
-            let locks = ["a", "b"].map { script.acquire($0) }
+            let locks = ["a", "b"].map { script.acquire($0, attempts: 1) }
             script.fill(0, with: .verb(.release()), times: 1)
-            script.advance(by: .milliseconds(399))
+            script.advance(by: .milliseconds(1_999))
             _ = script.takeAnswers()
             script.advance(by: .milliseconds(1))
             let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.stalled)])
@@ -319,7 +315,7 @@ struct LoadTests {
     private func crowd(granting count: Int, _ script: Script) {
         for key in 0..<30 { script.acquire("\(key)", ttl: .seconds(60), wait: .seconds(60)) }
         for _ in 0..<count {
-            script.advance(by: .milliseconds(50))
+            script.advance(by: .milliseconds(250))
             script.reply(0, .granted)
         }
         _ = script.takeAnswers()
@@ -329,7 +325,7 @@ struct LoadTests {
     func earlyRefusal() {
         play(nodes: 1, narrow) { script in
             crowd(granting: 10, script)
-            let locks = [script.acquire("a"), script.acquire("b", wait: .milliseconds(500))]
+            let locks = [script.acquire("a"), script.acquire("b", wait: .milliseconds(2_500))]
             let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.overloaded)])
             #expect(script.takeAnswers() == locks.map { .refused($0, refusal) })
             #expect(overloads(script) == 1)
@@ -338,7 +334,7 @@ struct LoadTests {
 
     @Test(
         "A request is not shed if its wait exceeds the overload's age or the backlog's expected delay",
-        arguments: [(7, 0), (10, 501), (22, 0)])
+        arguments: [(7, 0), (10, 2_501), (22, 0)])
     func noEarlyRefusal(granted: Int, wait: Int) {
         play(nodes: 1, narrow) { script in
             crowd(granting: granted, script)
@@ -349,7 +345,7 @@ struct LoadTests {
 
     @Test(
         "An older request enters the backlog ahead of younger ones, and is not refused for them",
-        arguments: [900, 90_000] as [Int64])
+        arguments: [4_500, 90_000] as [Int64])
     func olderRequest(wait: Int64) {
         play(nodes: 1, narrow) { script in
             let holder = hold("a", script)
@@ -377,9 +373,13 @@ struct LoadTests {
     @Test("A request without a wait does not share the long wait for capacity of the request ahead of it")
     func overdue() {
         play(nodes: 1, narrow) { script in
-            script.acquire("sent")
+            crowd(granting: 0, script)
             script.acquire("a", wait: .seconds(60))
             let hurried = script.acquire("a")
+            for _ in 1...4 {
+                script.advance(by: .milliseconds(400))
+                script.reply(0, .granted)
+            }
             script.advance(by: .milliseconds(399))
             _ = script.takeAnswers()
             script.advance(by: .milliseconds(1))
@@ -440,10 +440,10 @@ struct LoadTests {
         play(nodes: 1) { script in
             let start = script.now
             let lock = script.acquire()
-            script.pause(for: .seconds(3))
+            script.pause(for: .seconds(2))
             script.wroteLate(since: start)
-            #expect(script.nextDeadline == script.now + .milliseconds(100))
-            script.advance(by: .milliseconds(99))
+            #expect(script.nextDeadline == script.now + script.policy.nodeTimeout)
+            script.advance(by: .milliseconds(499))
             script.serve(0)
             let grant = Grant(validUntil: start + .milliseconds(9_898), attempts: 1, votes: [.granted])
             #expect(script.takeAnswers() == [.granted(lock, grant)])
@@ -467,14 +467,13 @@ struct LoadTests {
     @Test("A command does not time out, nor is its node silent, while its answer may be unread")
     func unread() {
         play(nodes: 1) { script in
-            script.acquire()
-            let receivedUntil = script.now + .milliseconds(99)
-            script.pause(for: .seconds(3))
+            script.adminRequest(.trialWrite)
+            let receivedUntil = script.now + script.policy.nodeTimeout
+            script.pause(for: .seconds(60))
+            script.handle(.timer(receivedUntil: receivedUntil - Nanoseconds(1)))
+            #expect(script.engine.nodes.isResponsive(0))
             script.handle(.timer(receivedUntil: receivedUntil))
-            #expect(script.takeAnswers().isEmpty)
-            #expect(script.isUp(0))
-            script.handle(.timer(receivedUntil: receivedUntil + .milliseconds(1)))
-            #expect(script.takeAnswers().count == 1)
+            #expect(!script.engine.nodes.isResponsive(0) && script.isUp(0))
         }
     }
 
@@ -500,10 +499,22 @@ struct LoadTests {
             }
             for round in 1...2 {
                 for key in ["late", "refused"] { script.acquire("\(key) \(round)") }
-                script.advance(by: .milliseconds(400))
+                script.advance(by: .seconds(2))
                 script.serve(0)
                 #expect(overloads(script) == round)
             }
+        }
+    }
+
+    @Test("A new connection begins with the initial in-flight limit", arguments: [false, true])
+    func limitOfNewConnection(reconnects: Bool) {
+        play(nodes: 1, { $0.inFlightLimit = 4...8 }) { script in
+            for key in 0..<50 { script.acquire("old \(key)") }
+            script.run()
+            if reconnects { script.disconnect(0) }
+            script.run(for: .milliseconds(10))
+            for key in 0..<50 { script.acquire("new \(key)") }
+            #expect(script.unanswered(0).count == (reconnects ? 4 : 8))
         }
     }
 }
@@ -513,6 +524,6 @@ extension InFlightLimit {
     fileprivate mutating func recordAnswer(after delay: Nanoseconds) {
         let start = Instant(nanoseconds: 0)
         recordAnswer(
-            sentAt: start, inFlight: size, at: Context(now: start + delay, policy: Policy(Parameters(nodes: 1))))
+            sentAt: start, inFlight: size, at: Context(now: start + delay, policy: Policy(nodes: 1)))
     }
 }

@@ -10,12 +10,12 @@ struct FirstConnectionTests {
         "The first attempt waits for the first connection, and the node timeout begins then", arguments: [false, true])
     func firstConnection(answers: Bool) {
         play(nodes: 1, connected: false) { script in
-            let lock = script.acquire()
+            let lock = script.acquire(attempts: 1)
             script.advance(by: .milliseconds(900))
             script.connected(0)
-            script.advance(by: .milliseconds(100) - Nanoseconds(1))
-            #expect(script.takeAnswers().isEmpty)
-            if answers { script.serve(0) } else { script.advance(by: Nanoseconds(1)) }
+            script.advance(by: script.policy.nodeTimeout - Nanoseconds(1))
+            #expect(script.machine(of: lock).attempt.tally.votes == [.pending])
+            if answers { script.serve(0) } else { script.advance(by: .seconds(2)) }
             switch script.takeAnswers().first {
             case .granted(lock, let grant) where answers:
                 #expect(grant.validUntil < script.now + .seconds(9), "the validity counts from before the connection")
@@ -30,12 +30,12 @@ struct FirstConnectionTests {
     @Test("The first attempt ends with the connect timeout, and no attempt waits for a later dial")
     func laterConnections() {
         play(nodes: 1, connected: false) { script in
-            script.acquire()
-            script.advance(by: .seconds(1) - Nanoseconds(1))
+            script.acquire(attempts: 1)
+            script.advance(by: .seconds(2) - Nanoseconds(1))
             #expect(script.takeAnswers().isEmpty)
             script.advance(by: Nanoseconds(1))
             #expect(script.takeAnswers().count == 1 && script.dials(0) == 2)
-            #expect(script.refusal(of: script.acquire())?.reason == .unavailable)
+            #expect(script.refusal(of: script.acquire(attempts: 1))?.reason == .unavailable)
         }
     }
 

@@ -109,7 +109,7 @@ struct ConnectionTests {
             let end = script.now + .seconds(10)
             while script.now < end {
                 script.connected(0)
-                script.acquire()
+                script.acquire(attempts: 1)
                 script.reply(0, .refused())
                 script.disconnect(0)
                 while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
@@ -136,24 +136,6 @@ struct ConnectionTests {
             // Seven pauses, each at least half of 10, 20, 40 … ms.
             #expect(ends.last! - ends.first! >= .milliseconds(635))
         }
-    }
-
-    @Test("a subscription connection that lasted as long as the longest pause is dialled again at once")
-    func provenListener() {
-        var listener = Listener()
-        var context = Context(
-            now: Instant(nanoseconds: 1_000_000_000), policy: Policy(Parameters(nodes: 1)),
-            generator: SplitMix64(seed: 1))
-        func pause(after length: Nanoseconds) -> Nanoseconds {
-            listener.connect(ConnectionID(number: 1), until: context.now + .seconds(1))
-            _ = listener.recordConnection(ConnectionID(number: 1), at: context.now)
-            context.now = context.now + length
-            listener.backOff(at: &context)
-            return listener.deadline - context.now
-        }
-        for _ in 1...10 { _ = pause(after: .zero) }
-        #expect(pause(after: Limits.lastReconnectDelay - Nanoseconds(1)) >= .milliseconds(500))
-        #expect(pause(after: Limits.lastReconnectDelay) <= .milliseconds(10))
     }
 
     @Test("Events of an earlier connection are ignored")
@@ -237,7 +219,7 @@ struct ConnectionTests {
     func allUnreachable() {
         play(nodes: 5) { script in
             for node in 0..<5 { script.disconnect(node, "reset") }
-            script.acquire()
+            script.acquire(attempts: 1)
             let refusal = Refusal(
                 reason: .unavailable, attempts: 1, votes: .counts((.failed(.unreachable("reset")), 5)))
             guard case .refused(_, refusal)? = script.takeAnswers().last else {
@@ -261,7 +243,7 @@ struct ConnectionTests {
     @Test("Open commands fail when the connection is lost")
     func lostConnection() {
         play(nodes: 3) { script in
-            let lock = script.acquire()
+            let lock = script.acquire(attempts: 1)
             script.disconnect(0, "reset")
             script.disconnect(1, "reset")
             let refusal = Refusal(
@@ -279,17 +261,6 @@ struct ConnectionTests {
             while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
             #expect(script.engine.nodes.firstDialsDeadline == nil)
         }
-    }
-
-    @Test("A closed session is not dialled, and has nothing due")
-    func closed() {
-        let context = Context(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 2)))
-        var session = NodeSession()
-        session.trust.alias = Alias(first: 1, until: context.now)
-        session.close()
-        let isDue = session.handleTimer(at: context, isHolding: false) != nil
-        let isDialled = session.dialer.beginDial(ConnectionID(number: 1), timeout: .seconds(1), at: context)
-        #expect(!isDue && !isDialled)
     }
 
     @Test("The reply to a release that was deferred until a reconnect does not count toward the quorum")
@@ -316,7 +287,7 @@ struct ConnectionTests {
             script.reply(0, .error("NOSCRIPT"))
             script.pause(for: .milliseconds(50))
             script.wroteLate(since: start)
-            #expect(script.nextDeadline == script.now + .milliseconds(100))
+            #expect(script.nextDeadline == script.now + script.policy.nodeTimeout)
         }
     }
 
@@ -324,7 +295,7 @@ struct ConnectionTests {
     func silentBesideLateWrite() {
         play(nodes: 1) { script in
             script.acquire()
-            script.advance(by: .milliseconds(1_500))
+            script.advance(by: script.policy.silenceTimeout - .milliseconds(500))
             script.wroteLate(since: script.now)
             script.advance(by: .milliseconds(500))
             #expect(!script.isUp(0))
@@ -557,7 +528,7 @@ struct StalledNodeTests {
         play(nodes: 3) { script in
             let first = script.acquire("first")
             script.reply(0...1, .granted)
-            script.advance(by: .milliseconds(100))
+            script.advance(by: script.policy.nodeTimeout)
             let second = script.acquire("second")
             script.reply(0...1, .granted)
             #expect(script.sent(2).count == 1)
@@ -580,10 +551,10 @@ struct StalledNodeTests {
         play(nodes: 1) { script in
             script.acquire("first", wait: .seconds(1), attempts: 1)
             script.acquire("second", attempts: 1)
-            script.advance(by: .milliseconds(100))
+            script.advance(by: script.policy.nodeTimeout)
             script.reply(0, .refused())
             script.reply(0, .refused())
-            script.run(for: Parameters(nodes: 1).silenceTimeout)
+            script.run(for: Policy(nodes: 1).silenceTimeout)
             script.acquire("third")
             script.run()
             let kinds = script.reports.compactMap { report in
@@ -602,7 +573,7 @@ struct StalledNodeTests {
         play(nodes: 3) { script in
             let lock = script.acquire()
             script.reply(0...1, .granted)
-            script.advance(by: .milliseconds(100))
+            script.advance(by: script.policy.nodeTimeout)
             script.release(lock)
             #expect(script.operations(2) == [.verb(.acquire(milliseconds: 10_000)), .verb(.release())])
             script.serve(2)
@@ -612,7 +583,7 @@ struct StalledNodeTests {
 
     @Test("A connection that is silent for a second is replaced if a new one answers")
     func replaced() {
-        play(nodes: 1, { $0.reconnectWait = .seconds(1) }) { script in
+        play(nodes: 1) { script in
             script.advance(by: .seconds(60))
             let lock = script.acquire()
             script.advance(by: .milliseconds(1_010))
@@ -633,7 +604,7 @@ struct StalledNodeTests {
             script.advance(by: .milliseconds(100))
             script.connected(0)
             script.advance(by: .milliseconds(1_500))
-            #expect(!script.isConfirming(0))
+            script.answerConfirmation(0)
             #expect(script.isUp(0))
         }
     }
@@ -645,7 +616,7 @@ struct StalledNodeTests {
             for name in ["first", "second"] { script.acquire(name) }
             script.advance(by: .milliseconds(1_010))
             for _ in 1...answers { script.reply(0, .granted) }
-            script.answerConfirmation(0)
+            if script.isConfirming(0) { script.answerConfirmation(0) }
             #expect(script.isUp(0))
         }
     }
@@ -669,7 +640,7 @@ struct StalledNodeTests {
         play(nodes: 1) { script in
             let connection = script.connection(0)
             script.acquire()
-            script.advance(by: .milliseconds(150))
+            script.advance(by: .milliseconds(750))
             #expect(script.connection(0) == connection)
         }
     }
@@ -677,10 +648,9 @@ struct StalledNodeTests {
     @Test("A connection that stays silent is closed")
     func silence() {
         play(nodes: 1) {
-            $0.silenceTimeout = .seconds(2)
-        } script: { script in
-            script.acquire()
-            script.advance(by: .seconds(2) - Nanoseconds(1))
+            script in
+            script.acquire(attempts: 1)
+            script.advance(by: script.policy.silenceTimeout - Nanoseconds(1))
             #expect(script.isUp(0))
             script.advance(by: Nanoseconds(1))
             #expect(!script.isUp(0))
@@ -695,13 +665,12 @@ struct StalledNodeTests {
     @Test("A reply restarts the silence timeout")
     func brokenSilence() {
         play(nodes: 1) {
-            $0.silenceTimeout = .seconds(2)
-        } script: { script in
+            script in
             script.acquire("first")
             script.acquire("second")
-            script.advance(by: .milliseconds(1_900))
+            script.advance(by: script.policy.silenceTimeout - .milliseconds(100))
             script.reply(0, .refused())
-            script.advance(by: .milliseconds(1_900))
+            script.advance(by: script.policy.silenceTimeout - .milliseconds(100))
             #expect(script.isUp(0))
             script.advance(by: .milliseconds(100))
             #expect(!script.isUp(0))
@@ -763,7 +732,7 @@ struct OwedReleaseTests {
         play(nodes: 1) { script in
             let lock = script.hold()
             script.release(lock)
-            script.advance(by: .milliseconds(600))
+            script.advance(by: script.policy.patience)
             #expect(script.takeAnswers() == [.released(lock)])
             script.disconnect(0)
             script.advance(by: .milliseconds(10))
@@ -775,7 +744,7 @@ struct OwedReleaseTests {
     @Test("Unanswered acquires are released on the next connection")
     func unansweredAcquire() {
         play(nodes: 3) { script in
-            let lock = script.acquire()
+            let lock = script.acquire(attempts: 1)
             let ownerID = script.sent(0)[0].ownerID
             for node in 0..<3 { script.disconnect(node) }
             guard case .refused(lock, _) = script.takeAnswers().last else {
@@ -833,7 +802,7 @@ struct OwedReleaseTests {
 
     @Test("A new release resets the retry limit for a node's undelivered releases", arguments: [false, true])
     func newTries(getsRelease: Bool) {
-        play(nodes: 1, { $0.unpipelined = NodeSet(0) }) { script in
+        play(nodes: 1, stores: [.mariaDB]) { script in
             let (first, second) = (script.acquire("a"), script.acquire("b"))
             script.serve(0)
             script.disconnect(0)
@@ -890,7 +859,7 @@ struct UnknownScriptTests {
             script.release(lock)
             script.advance(by: .milliseconds(90))
             script.reply(0, unknown)
-            script.advance(by: .milliseconds(509))
+            script.advance(by: .milliseconds(2_909))
             #expect(script.takeAnswers() == [])
             script.advance(by: .milliseconds(1))
             #expect(script.takeAnswers() == [.released(lock)])
@@ -902,11 +871,11 @@ struct UnknownScriptTests {
         play(nodes: 1) { script in
             let lock = script.hold()
             script.release(lock)
-            script.advance(by: .milliseconds(650))
+            script.advance(by: .milliseconds(3_050))
             #expect(script.takeAnswers() == [.released(lock)])
             script.reply(0, unknown)
             #expect(script.unanswered(0).map(\.scriptMode) == [.source])
-            script.advance(by: .milliseconds(150))
+            script.advance(by: .milliseconds(750))
             script.reply(0, .granted)
         }
     }

@@ -8,7 +8,7 @@ import Testing
 struct RecentWriteTests {
     /// Plays a script to a holder, on a primary with one replica.
     private func play(script: (Script, LockID) -> Void) {
-        QuarantineTests.play({ $0.confirmed = NodeSet(0) }) { stage in
+        QuarantineTests.play { stage in
             stage[server: 0].followingReplicas = 1
             let lock = stage.acquire(ttl: .seconds(30))
             stage.run(for: .milliseconds(100))

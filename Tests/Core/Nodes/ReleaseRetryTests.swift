@@ -43,7 +43,7 @@ struct ReleaseRetryTests {
     @Test("A key is released although an old connection sets it after the first release")
     func lateSet() throws {
         try play(nodes: 1) { script in
-            script.acquire()
+            script.acquire(attempts: 1)
             let acquire = try #require(script.unanswered(0).first)
             script.disconnect(0)
             script.run(for: .seconds(2))

@@ -7,17 +7,12 @@ import Testing
 @Suite(.throttled(.computation))
 struct SlowDialTests {
     private func play(on stores: [Capabilities] = [.postgreSQL], script: (Script) -> Void) {
-        QuarantineTests.play(nodes: stores.count) {
-            $0.connectTimeout = .seconds(2)
-            $0.reconnectWait = .seconds(2)
-            $0.adapt(to: stores)
-        } script: {
-            script($0)
-        }
+        RedlockCoreTests.play(nodes: stores.count, stores: stores, connected: false, checks: .scripted, script: script)
     }
 
     private func handshake(_ script: Script, lookupTime: Nanoseconds) -> Handshake? {
         guard case .server(var facts) = script.handshake(of: 0) else { return nil }
+        facts.hasOpaqueReplicas = true
         facts.lookupTime = lookupTime
         return .server(facts)
     }

@@ -4,16 +4,19 @@ import Testing
 @testable import RedlockCore
 
 /// Plays a script to an engine, and checks at its end that every caller got its answer: see ``Script/finish()``.
+///
+/// The client has the default settings, and the servers are prepared as by `redlock init`.
+///
+/// - Parameter stores: Repeated until every node has one.
 func play(
-    nodes: Int = 3, seed: UInt64 = 1, connected: Bool = true,
-    at location: SourceLocation = #_sourceLocation,
-    _ change: (inout Parameters) -> Void = { _ in }, script: (Script) throws -> Void
+    nodes: Int = 3, stores: [Capabilities] = [.redis], lists: [NodeSet] = [], seed: UInt64 = 1, connected: Bool = true,
+    checks: Script.Checks = .automatic, at location: SourceLocation = #_sourceLocation,
+    _ change: (inout Settings) -> Void = { _ in }, script: (Script) throws -> Void
 ) rethrows {
-    var parameters = Parameters(nodes: nodes)
-    parameters.reports = true
-    parameters.quarantineTimes.recovery = .seconds(60)
-    change(&parameters)
-    let stage = Script(parameters, seed: seed, at: location)
+    var settings = Settings.standard
+    change(&settings)
+    let policy = Policy(settings, stores: (0..<nodes).map { stores[$0 % stores.count] }, lists: lists)
+    let stage = Script(policy, checks: checks, seed: seed, at: location)
     stage.start()
     if connected { for node in 0..<nodes { stage.connected(node) } }
     try script(stage)
@@ -25,6 +28,14 @@ func play(
 /// It carries out the directives like a shell, and records an issue if the engine asks for something that no shell
 /// could do: a command without a connection, a broadcast left twice, a caller answered twice.
 final class Script {
+    /// Who answers the client's own checks of a server: clock samples, probes, writes of the node record, and confirmations.
+    enum Checks {
+        /// The node, unless it hangs on an earlier command. The script does not see them.
+        case automatic
+        /// The script, because they are its subject.
+        case scripted
+    }
+
     /// What callers were told, in order.
     enum Told: Hashable {
         case granted(LockID, Grant)
@@ -109,17 +120,23 @@ final class Script {
     private var adminRequests: [[AdminRequest.Answers]?] = []
     private var closedCount = 0
     private var awaitsVotes = false
+    private let checks: Checks
     private let seed: UInt64
     private let location: SourceLocation
 
-    init(_ parameters: Parameters, seed: UInt64, at location: SourceLocation) {
-        engine = Engine(parameters)
+    init(_ policy: Policy, checks: Checks = .automatic, reports: Bool = true, seed: UInt64, at location: SourceLocation)
+    {
+        engine = Engine(policy, reports: reports)
         generator = SplitMix64(seed: seed)
-        nodes = (0..<parameters.nodes).map { Node(server: Server(name: "node-\($0)", record: "node-\($0) 1 empty 0")) }
+        nodes = (0..<policy.nodeCount).map {
+            Node(server: Server(name: "node-\($0)", record: "node-\($0) 1 empty 0", followingReplicas: 0))
+        }
+        self.checks = checks
         self.seed = seed
         self.location = location
     }
 
+    var policy: Policy { engine.policy }
     var nodeCount: Int { nodes.count }
     var isClosed: Bool { closedCount > 0 }
     var context: Context { Context(now: now, policy: engine.policy) }
@@ -230,7 +247,7 @@ extension Script {
     func isUp(_ node: Int) -> Bool { nodes[node].isUp }
     func dials(_ node: Int) -> Int { nodes[node].dials }
     func sent(_ node: Int) -> [Command] { nodes[node].sent }
-    func unanswered(_ node: Int) -> [Command] { nodes[node].unanswered }
+    func unanswered(_ node: Int) -> [Command] { nodes[node].unanswered.filter { !isAutomatic($0) } }
     func operations(_ node: Int) -> [Command.Operation] { nodes[node].sent.map(\.operation) }
     /// The keys that a node holds now.
     func keys(_ node: Int) -> [[UInt8]] { nodes[node].keys.filter { now < $0.value.expiry }.map(\.key) }
@@ -295,6 +312,10 @@ extension Script {
             return complain("node \(node) is not being dialled")
         }
         nodes[node].isUp = true
+        if checks == .automatic, case .server(let facts) = handshake {
+            nodes[node].server.name = facts.name
+            nodes[node].server.record = facts.record
+        }
         handle(.connected(node: node, connection, handshake ?? self.handshake(of: node)))
     }
 
@@ -354,6 +375,9 @@ extension Script {
         handle(.disconnected(node: node, connection, reason: reason, kind: kind))
     }
 
+    /// Lets time pass until the node is dialled again.
+    func awaitDial(_ node: Int) { while connection(node) == nil { advance(to: nextDeadline) } }
+
     /// Puts commands into a node's queue, as if many earlier requests had left them there.
     func fill(_ node: Int, with operation: Command.Operation, times: Int) {
         var batch = Batch(context: context)
@@ -404,6 +428,7 @@ extension Script {
         }
         for directive in together { carryOut(directive) }
         _ = endVotes()
+        answerChecks()
     }
 
     private func pieces(of input: Input) -> [Input] {
@@ -595,9 +620,28 @@ extension Script {
         check()
         for directive in directives { carryOut(directive) }
         directives += endVotes()
+        answerChecks()
         // Read the deadline as a shell does after every turn, to set its timer.
         _ = engine.nextDeadline
         return directives
+    }
+
+    private func isAutomatic(_ command: Command) -> Bool {
+        switch command.operation {
+        case AdminRequest.trialWrite.commands[0].operation: false
+        case .ask(.clock), .ask(.identity), .replaceRecord: checks == .automatic
+        default: false
+        }
+    }
+
+    private func answerChecks() {
+        for node in nodes.indices where checks == .automatic {
+            if let command = nodes[node].unanswered.first {
+                if isAutomatic(command) { reply(node, execute(command, on: node)) }
+            } else if isConfirming(node) {
+                answerConfirmation(node)
+            }
+        }
     }
 
     private func endVotes() -> [Directive] {
@@ -679,7 +723,7 @@ extension Script {
     private func send(_ command: Command, to node: Int) {
         guard nodes[node].isUp else { return complain("\(command.operation) to node \(node), which is not connected") }
         nodes[node].unanswered.append(command)
-        nodes[node].sent.append(command)
+        if !isAutomatic(command) { nodes[node].sent.append(command) }
     }
 
     private func note(_ answer: CallerAnswer) {
@@ -785,22 +829,16 @@ extension Grant {
     }
 }
 
+extension Policy {
+    /// For Redis nodes.
+    convenience init(_ settings: Settings = .standard, nodes: Int) {
+        self.init(settings, stores: Array(repeating: .redis, count: nodes))
+    }
+}
+
 extension NodeFacts {
     /// A server that was declared empty.
     init(_ name: String, isReplica: Bool = false) {
         self.init(name: name, incarnation: name, isReplica: isReplica, clock: .zero, record: "\(name) 1 empty 0")
     }
-}
-
-extension NodeSession {
-    /// Identifies a session that has no engine.
-    @discardableResult
-    mutating func connected(_ connection: ConnectionID, _ facts: NodeFacts = NodeFacts(), at context: consuming Context)
-        -> Flush
-    {
-        var batch = Batch(context: context)
-        return open(connection, facts: facts, isWanted: { _ in true }, in: &batch)
-    }
-
-    mutating func submit(_ entry: PendingCommand) -> Submission { submit(entry, policy: Policy(Parameters(nodes: 1))) }
 }

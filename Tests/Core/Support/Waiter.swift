@@ -11,7 +11,6 @@ func playWaiter(
     try play(nodes: 5) {
         $0.fallbackDelay = fallback
         $0.retryDelay = .seconds(1_000)
-        $0.nodeTimeout = .milliseconds(100)
     } script: { script in
         let lock = script.acquire(wait: wait, attempts: attempts, wallClock: wallClock)
         for _ in 1...3 { script.refuseAll() }

@@ -6,13 +6,12 @@ import Testing
 /// Nodes that are different names of one server.
 @Suite("Aliases", .throttled(.computation))
 struct AliasTests {
-    private static let recovery = Nanoseconds.seconds(60)
+    private static let recovery = QuarantineTimes.standard.recovery
 
     /// Nodes 0 and 1 are one server, node 2 is another.
     private static func play(nodes: Int = 3, aliases: Bool = true, script: (Script) throws -> Void) rethrows {
         try RedlockCoreTests.play(nodes: nodes, connected: false) {
-            $0.quarantineTimes.recovery = recovery
-        } script: { stage in
+            stage in
             if aliases { for node in 0..<nodes { stage.connected(node, server(node < 2 ? "a" : "\(node)")) } }
             try script(stage)
         }
@@ -109,10 +108,10 @@ struct AliasTests {
             let lock = script.hold()
             Self.reconnect(script, 1, Self.server("0"))
             script.release(lock)
-            script.reply(0, .granted)
-            script.reply(1, .missing)
+            script.serve(0)
+            script.serve(1)
             #expect(script.takeAnswers() == [], "two servers are to confirm it")
-            script.reply(2, .granted)
+            script.serve(2)
             #expect(script.takeAnswers() == [.released(lock)])
         }
     }
@@ -209,7 +208,7 @@ struct AliasTests {
             Self.reconnect(script, 1, Self.server("b"))
             script.acquire()
             #expect(script.sent(1).isEmpty)
-            script.advance(by: Self.recovery)
+            script.run(for: Self.recovery)
             script.acquire("later")
             #expect(script.sent(1).count { $0.isAcquire } == 1)
         }
@@ -266,7 +265,7 @@ struct AliasTests {
 
     @Test("even with the quarantine off, an alias has no vote while keys of the first name may exist")
     func withoutQuarantine() {
-        RedlockCoreTests.play(connected: false) { script in
+        RedlockCoreTests.play(connected: false, { $0.quarantines = false }) { script in
             script.connected(0, Self.server("a"))
             script.disconnect(0)
             script.advance(by: .milliseconds(100))
@@ -277,11 +276,15 @@ struct AliasTests {
 
     @Test("If the first name moves to another server, its alias stays without a vote for the recovery time")
     func remembersForRecovery() {
-        let parameters = Parameters(nodes: 2)
-        var batch = Batch(context: Context(now: Instant(nanoseconds: 0), policy: Policy(parameters)))
-        var sessions = [NodeSession(), NodeSession()]
-        for (node, name) in [(0, "a"), (1, "a"), (0, "b")] { sessions.identify(node, as: name, into: &batch) }
-        #expect(sessions[1].trust.alias == Alias(first: 0, until: batch.now + .seconds(36)))
+        Self.play { script in
+            Self.reconnect(script, 0, Self.server("b"))
+            script.advance(by: Self.recovery - .seconds(1))
+            script.acquire("early")
+            #expect(script.asked[1] == 0)
+            script.advance(by: .seconds(1))
+            script.acquire("late")
+            #expect(script.asked[1] == 1)
+        }
     }
 
     @Test("Names that have swapped their servers are aliases until both servers are forgotten")
@@ -294,7 +297,7 @@ struct AliasTests {
             return names
         }
         let (one, other) = (names("a", "b", after: 10), names("b", "a", after: 5))
-        #expect(one.shared(with: other, at: start + .seconds(10)) == start + .seconds(70))
-        #expect(other.shared(with: one, at: start + .seconds(10)) == start + .seconds(70))
+        #expect(one.shared(with: other, at: start + .seconds(10)) == start + .seconds(10) + Self.recovery)
+        #expect(other.shared(with: one, at: start + .seconds(10)) == start + .seconds(10) + Self.recovery)
     }
 }

@@ -9,11 +9,8 @@ struct ClockCorrectionTests {
     /// What a clock may gain in the second between two readings.
     private static let allowance = Nanoseconds.microseconds(10_102)
 
-    private func play(nodes: Int = 1, _ change: (inout Parameters) -> Void = { _ in }, script: (Script) -> Void) {
-        QuarantineTests.play(nodes: nodes) {
-            $0.watchesClocks = true
-            change(&$0)
-        } script: {
+    private func play(nodes: Int = 1, _ change: (inout Settings) -> Void = { _ in }, script: (Script) -> Void) {
+        QuarantineTests.play(nodes: nodes, change) {
             $0.run()
             script($0)
         }

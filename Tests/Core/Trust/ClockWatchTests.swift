@@ -9,7 +9,7 @@ import Testing
 @Suite(.throttled(.computation))
 struct ClockWatchTests {
     private static func play(nodes: Int = 3, script: (Script) throws -> Void) rethrows {
-        try RedlockCoreTests.play(nodes: nodes, { $0.watchesClocks = true }, script: script)
+        try RedlockCoreTests.play(nodes: nodes, checks: .scripted, script: script)
     }
 
     /// Answers the first sample, which is sent with the connection.
@@ -61,7 +61,10 @@ struct ClockWatchTests {
             #expect(script.operations(0).count { $0 == .ask(.clock) } == 1)
             script.advance(by: .seconds(1))
             let lock = Self.hold(script)
-            #expect(script.operations(0).suffix(2) == [.ask(.clock), .verb(.acquire(milliseconds: 10_000))])
+            #expect(
+                script.operations(0).suffix(3) == [
+                    .ask(.clock), .ask(.identity), .verb(.acquire(milliseconds: 10_000)),
+                ])
             script.release(lock)
             Self.settle(script)
         }
@@ -90,7 +93,7 @@ struct ClockWatchTests {
             Self.settle(script)
             let lock = Self.hold(script)
             script.advance(by: .milliseconds(2_500))
-            #expect(script.unanswered(0) == [Command(asking: .clock)])
+            #expect(script.unanswered(0).count { $0.operation == .ask(.clock) } == 1)
             Self.settle(script)
             script.release(lock)
             Self.settle(script)
@@ -135,11 +138,7 @@ struct ClockWatchTests {
 
     // MARK: The arithmetic
 
-    private static let policy = {
-        var parameters = Parameters(nodes: 1)
-        parameters.watchesClocks = true
-        return Policy(parameters)
-    }()
+    private static let policy = Policy(nodes: 1)
 
     /// Samples a clock that gains this much, once a second for a minute, with random answer times. Returns the second
     /// in which the watch notices, or nil.

@@ -5,11 +5,7 @@ import Testing
 
 @Suite("What a client concludes from a node's record", .throttled(.computation))
 struct NodeMemoryTests {
-    private let policy = {
-        var parameters = Parameters(nodes: 1)
-        parameters.quarantines = true
-        return Policy(parameters)
-    }()
+    private let policy = Policy(nodes: 1)
     private let start = Instant(nanoseconds: 0) + .seconds(1_000)
 
     /// Shows the client a server whose clock reads 1,000 s. Returns the record that the client wants to store.

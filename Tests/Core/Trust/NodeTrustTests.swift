@@ -5,17 +5,15 @@ import Testing
 
 @Suite("Which votes of a node count", .throttled(.computation))
 final class NodeTrustTests {
-    private var parameters = Parameters(nodes: 2)
+    private var settings = Settings.standard
     private var trust = NodeTrust(node: 1)
     private var now = Instant(nanoseconds: 0) + .seconds(1_000)
     private var reports: [Report] = []
 
-    private var policy: Policy { Policy(parameters) }
+    private var policy: Policy { Policy(settings, nodes: 2) }
     private var quarantineReports: Int { reports.count { if case .quarantined = $0 { true } else { false } } }
     private var grantsCountFrom: Instant { trust.grantsCountFrom(for: .request, at: Context(now: now, policy: policy)) }
     private var jobsWait: Nanoseconds? { trust.quarantine(for: .job, at: now, policy: policy).map { $0.until - now } }
-
-    init() { parameters.quarantines = true }
 
     private func advance(seconds: Int64) { now = now + .seconds(seconds) }
 
@@ -111,7 +109,6 @@ final class NodeTrustTests {
 
     @Test("A clock jump does not shorten a quarantine")
     func jumpInQuarantine() {
-        parameters.watchesClocks = true
         show("a", record: "restored")
         for wall: Int64 in [0, 9] { inBatch { _ = trust.compareClock(.clock(.seconds(wall)), sentAt: now, into: &$0) } }
         #expect(grantsCountFrom == now + .seconds(36))
@@ -128,7 +125,7 @@ final class NodeTrustTests {
         "Clock readings are reset only if the server has changed and the quarantine is on",
         arguments: ["a", "b"], [false, true])
     func clock(server: String, quarantines: Bool) {
-        parameters.quarantines = quarantines
+        settings.quarantines = quarantines
         show("a", record: record(of: "a"))
         trust.clock.recordSampleSent(at: now)
         show(server, record: nil)
@@ -137,7 +134,7 @@ final class NodeTrustTests {
 
     @Test("Hidden facts are reported only if the quarantine needs them", arguments: [false, true])
     func hidden(quarantines: Bool) {
-        parameters.quarantines = quarantines
+        settings.quarantines = quarantines
         show("a", record: record(of: "a")) { $0.hidden = "no INFO" }
         #expect(reports.count == (quarantines ? 1 : 0))
     }

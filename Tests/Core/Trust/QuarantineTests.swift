@@ -11,16 +11,10 @@ struct QuarantineTests {
     static let length = Nanoseconds.seconds(3)
 
     /// Plays a script to a client that has not been identified yet.
-    static func play(nodes: Int = 1, _ change: (inout Parameters) -> Void = { _ in }, script: (Script) throws -> Void)
+    static func play(nodes: Int = 1, _ change: (inout Settings) -> Void = { _ in }, script: (Script) throws -> Void)
         rethrows
     {
-        try RedlockCoreTests.play(nodes: nodes, connected: false) {
-            $0.quarantines = true
-            $0.quarantineTimes = .standard
-            change(&$0)
-        } script: {
-            try script($0)
-        }
+        try RedlockCoreTests.play(nodes: nodes, connected: false, checks: .scripted, change, script: script)
     }
 
     /// For how many seconds a new process has to wait, if it starts at this second. Updates the server's record.
@@ -194,6 +188,7 @@ struct QuarantineTests {
         Self.play { script in
             script[server: 0].isPromoted = true
             script.connected(0)
+            script.reply(0, .clock(.zero))
             script.reply(0, .failed(.denied, "NOPERM"))
             script.serve(0)
             #expect(
@@ -257,12 +252,12 @@ struct QuarantineTests {
         }
     }
 
-    @Test("With the quarantine off, a node is sent nothing but locks, and grants at once")
+    @Test("With the quarantine off, a node is sent nothing but locks and clock samples, and grants at once")
     func off() {
         Self.play({ $0.quarantines = false }) { script in
             script[server: 0].record = nil
             script.run(for: .seconds(5))
-            #expect(script.isGranted() && script.sent(0).count == 2)
+            #expect(script.isGranted() && script.operations(0).count { $0 != .ask(.clock) } == 2)
         }
     }
 

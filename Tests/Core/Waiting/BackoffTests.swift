@@ -18,15 +18,13 @@ struct BackoffTests {
 
     @Test("With a short quarantine, a node is dialled at least three times before the quarantine can end")
     func shortQuarantine() {
-        var parameters = Parameters(nodes: 1)
-        parameters.quarantineTimes = QuarantineTimes(all: .milliseconds(1_200))
-        var context = Context(now: Instant(nanoseconds: 0), policy: Policy(parameters), generator: SplitMix64(seed: 1))
-        var dialer = Dialer()
-        for _ in 0..<12 {
-            _ = dialer.beginDial(ConnectionID(number: 1), timeout: .seconds(1), at: context)
-            _ = dialer.backOff(reason: "connection refused", kind: .unreachable, at: &context)
+        play(nodes: 1, { $0.quarantineTimes = QuarantineTimes(all: .milliseconds(1_200)) }) { script in
+            for _ in 0..<12 {
+                script.awaitDial(0)
+                script.disconnect(0)
+            }
+            #expect(script.nextDeadline - script.now == .milliseconds(400))
         }
-        #expect(dialer.deadline - context.now == .milliseconds(400))
     }
 
     @Test("Random pauses reach the end of their range, and not beyond")

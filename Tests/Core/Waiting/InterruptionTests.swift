@@ -7,7 +7,7 @@ import Testing
 @Suite(.throttled(.computation))
 struct InterruptionTests {
     private func play(nodes: Int = 1, script: (Script) -> Void) {
-        QuarantineTests.play(nodes: nodes, { $0.reconnectWait = .seconds(2) }) {
+        QuarantineTests.play(nodes: nodes) {
             $0.run(for: .seconds(1))
             script($0)
         }
@@ -65,7 +65,7 @@ struct InterruptionTests {
 
     @Test("A new process does not wait for a server that refuses it")
     func neverReached() {
-        QuarantineTests.play({ $0.reconnectWait = .seconds(2) }) { script in
+        QuarantineTests.play { script in
             let lock = script.acquire()
             script.disconnect(0, kind: .refused)
             #expect(script.refusal(of: lock)?.reason == .unavailable)
@@ -91,7 +91,7 @@ struct InterruptionTests {
     func limit() {
         play { script in
             let lock = script.acquire()
-            for _ in 1...5 {
+            for _ in 1...8 {
                 script.replace(0)
                 script.run(for: .seconds(1))
             }

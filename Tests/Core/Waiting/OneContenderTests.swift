@@ -71,7 +71,7 @@ struct OneContenderTests {
             for node in 0..<3 {
                 #expect(
                     script.unanswered(node).map(\.operation) == [
-                        .verb(.release()), .verb(.acquire(milliseconds: 10_000)),
+                        .verb(.release()), .verb(.acquire(milliseconds: 10_000, .contended)),
                     ])
                 #expect(script.unanswered(node)[0].ownerID != script.unanswered(node)[1].ownerID)
             }
@@ -175,8 +175,7 @@ struct OneContenderTests {
     @Test("A lost lease does not block the next request")
     func lostLease() {
         play(nodes: 1) {
-            $0.hasQueues = true
-        } script: { script in
+            script in
             let lost = script.acquire(ttl: .seconds(10))
             script.serve(0)
             let next = script.acquire(wait: .seconds(60))

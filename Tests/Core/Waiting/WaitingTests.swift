@@ -14,12 +14,12 @@ struct WaitingTests {
     /// A waiter that was refused, has subscribed, and has asked once more. The holder's keys live for another minute.
     private func waiting(
         nodes: Int = 3, remaining: Int64 = 60_000, mode: Mode = .exclusive,
-        _ adjust: (inout Parameters) -> Void = { _ in },
+        lists: [NodeSet] = [], _ adjust: (inout Settings) -> Void = { _ in },
         _ body: (Script, LockID) throws -> Void
     ) rethrows {
-        try play(nodes: nodes) {
-            ($0.hasQueues, $0.fallbackDelay, $0.retryDelay, $0.nodeTimeout) = (
-                true, .seconds(3_000), .seconds(1_000), .seconds(10)
+        try play(nodes: nodes, lists: lists) {
+            ($0.fallbackDelay, $0.retryDelay, $0.nodeTimeout) = (
+                .seconds(3_000), .seconds(1_000), .seconds(10)
             )
             adjust(&$0)
         } script: { script in
@@ -107,7 +107,7 @@ struct WaitingTests {
     func strayKeyWithTwoLists() {
         let oldList = NodeSet(first: 3)
         let newList = NodeSet(first: 5).subtracting(NodeSet(first: 2))
-        waiting(nodes: 5, { $0.lists = [oldList, newList] }) { script, _ in
+        waiting(nodes: 5, lists: [oldList, newList]) { script, _ in
             script.tell(0)
             for _ in 1...2 {
                 script.refuseAll { $0 == 0 ? .refused(owner: OwnerID(number: 77)) : .refused(milliseconds: 60_000) }
@@ -236,7 +236,7 @@ struct WaitingTests {
     @Test("A multi-resource waiter queues only for the held name after 2 s, and for the next after 4 s")
     func givesWay() {
         play(nodes: 1) {
-            ($0.hasQueues, $0.fallbackDelay) = (true, .milliseconds(100))
+            $0.fallbackDelay = .milliseconds(100)
         } script: { script in
             script.acquire(wait: .seconds(60), names: ["a", "b"])
             var awaited: [UInt8?] = []
@@ -255,9 +255,7 @@ struct WaitingTests {
         "Only without wait queues, a process backs off after passing a lock around for the fallback delay",
         arguments: [true, false])
     func pauseForOthers(hasQueues: Bool) {
-        play(nodes: 1) {
-            $0.hasQueues = hasQueues
-        } script: { script in
+        play(nodes: 1, stores: [hasQueues ? .redis : .postgreSQL]) { script in
             let locks = (1...3).map { _ in script.acquire(wait: .seconds(60)) }
             script.run()
             script.release(locks[0])

@@ -51,7 +51,7 @@ struct ClockWatch: Sendable {
     /// How far the node's clock is ahead of ours, less all gain that the drift allows. It never rises while the clock keeps to the drift.
     private static func lead(of wall: Nanoseconds, at instant: Instant, policy: Policy) -> Int64 {
         let (millions, rest) = instant.nanoseconds.quotientAndRemainder(dividingBy: 1_000_000)
-        let rate = Rules.clockGain(partsPerMillion: policy.parameters.driftPartsPerMillion)
+        let rate = Rules.clockGain(partsPerMillion: policy.driftPartsPerMillion)
         return wall.count - instant.nanoseconds - (millions * rate + rest * rate / 1_000_000)
     }
 }

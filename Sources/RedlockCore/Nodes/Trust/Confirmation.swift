@@ -33,7 +33,7 @@ struct Confirmation: Sendable {
         if instant <= reachedAt + policy.confirmationLifetime { return true }
         guard let evidenceAt, instant <= evidenceAt + policy.confirmationLifetime else { return false }
         // After an idle time, the vote waits for the outcome of the dial that is overdue.
-        return instant <= triedAt + Limits.dialIntervalWithEvidence + policy.parameters.connectTimeout
+        return instant <= triedAt + Limits.dialIntervalWithEvidence + policy.connectTimeout
     }
 
     /// When to dial. Without evidence, half of the holder's time to react is left for reconnecting and reclaiming.

@@ -84,7 +84,7 @@ struct NodeMemory: Sendable {
         let isNew = !isUnchanged(facts) || (isHandshake && !canShowChange(facts))
         let before = exchange(&seen, with: facts)
         if isNew, before != nil { changeSeenAt = context.now }
-        guard context.parameters.quarantines else { return nil }
+        guard context.policy.quarantines else { return nil }
 
         guard let (record, age) = facts.validRecord(context.policy) else {
             let cause = facts.causeOfLoss(wasKnown: before != nil, policy: context.policy)
@@ -142,9 +142,9 @@ extension NodeFacts {
 
 extension Quarantine {
     /// What a job waits for when its client meets a server for the first time; after that, the recovery; nil after both.
-    package static func atFirstSight(of facts: NodeFacts, at now: Instant, parameters: Parameters) -> Quarantine? {
+    package static func atFirstSight(of facts: NodeFacts, at now: Instant, policy: Policy) -> Quarantine? {
         var memory = NodeMemory()
-        let context = Context(now: now, policy: Policy(parameters))
+        let context = Context(now: now, policy: policy)
         _ = memory.observe(facts, isHandshake: true, askedAt: now, lastContact: .distantPast, at: context)
         return [memory.quarantine(for: .job, policy: context.policy), memory.recovery(context.policy)].first {
             now < $0.until

@@ -25,7 +25,7 @@ struct NodeTrust: Sendable {
     /// Whether the present server was seen with a replica.
     var hasReplicas: Bool { confirmation.replicas.count > 0 && confirmation.replicas.seenAt >= memory.changeSeenAt }
 
-    func needsConfirmation(_ policy: Policy) -> Bool { policy.parameters.confirmed.contains(node) }
+    func needsConfirmation(_ policy: Policy) -> Bool { policy.needingConfirmation.contains(node) }
 
     /// Whether a vote counts in a round that has begun by this instant.
     func isConfirmed(at instant: Instant, policy: Policy) -> Bool {
@@ -111,7 +111,7 @@ struct NodeTrust: Sendable {
         if let policy = facts.evictionPolicy {
             warn(.eviction, report: .evicts(node: node, policy: policy), into: &batch)
         }
-        if let reason = facts.hidden, batch.context.parameters.quarantines {
+        if let reason = facts.hidden, batch.context.policy.quarantines {
             warn(
                 .facts, report: .unverified(node: node, "restarts and failovers may go unnoticed (\(reason))"),
                 into: &batch)
@@ -145,11 +145,11 @@ struct NodeTrust: Sendable {
         clock.answeredAt = batch.now
         guard case .clock(let wall) = answer else { return nil }
         clock.estimate(wall: wall, sentAt: sentAt, at: batch.now)
-        guard batch.policy.parameters.watchesClocks,
+        guard batch.policy.watchesClocks,
             let gain = clock.detectGain(wall: wall, sentAt: sentAt, at: batch.context)
         else { return nil }
         reportEarlyExpiry(.clockGained(node: node, by: gain), into: &batch)
-        guard gain > Limits.clockCorrection, batch.policy.parameters.quarantines else { return gain }
+        guard gain > Limits.clockCorrection, batch.policy.quarantines else { return gain }
         clockJump = (gain, batch.now)
         announceQuarantine(isNew: true, into: &batch)
         return gain

@@ -1,0 +1,99 @@
+/// Everything that follows from the ``Settings`` and the stores of the nodes. It never changes.
+///
+/// The engine, the simulator's checker and the doctor all read their timeouts here, so they cannot disagree. The defaults in the
+/// comments are those for Redis nodes.
+package final class Policy: Sendable {
+    // MARK: Nodes
+
+    /// The store of each node. A node that is in two lists is here once.
+    let stores: [Capabilities]
+    let nodeCount: Int
+    package let quorum: Quorum
+    /// Whether every quorum has a node with a ``WaitQueue``.
+    let hasQueues: Bool
+    /// The nodes whose votes need a recent ``Confirmation``.
+    let needingConfirmation: NodeSet
+
+    // MARK: Slow nodes
+
+    /// How long a command may take before its node is late: the setting, for each round trip that the slowest store needs.
+    package let nodeTimeout: Nanoseconds
+    /// For how long a caller waits for the answers of late nodes: 3 s by default.
+    package let patience: Nanoseconds
+    /// An answer that takes longer shows an overload, and not just distance: 2 s by default. SQL servers and etcd get the whole patience,
+    /// because a command waits there for the transaction before its own.
+    let overloadDelay: Nanoseconds
+    /// For how long after a node has stalled requests wait for it: the rest of the patience and one reconnect, 4.5 s by default.
+    let stallWait: Nanoseconds
+    /// How long a connection with unanswered commands may stay silent before it is closed: 5 s by default.
+    package let silenceTimeout: Nanoseconds
+    /// The longest ``Capabilities/shortestDialTimeout`` of the stores.
+    package let slowDialAllowance: Nanoseconds
+
+    // MARK: Nodes that lose data
+
+    /// For how long votes count after a ``Confirmation``: 2.5 s by default.
+    let confirmationLifetime: Nanoseconds
+    /// The time between two regular probes of a server: 1 s by default.
+    let probeInterval: Nanoseconds
+    /// The shortest time between two dials of a ``Confirmation``: 0.5 s by default.
+    let dialPause: Nanoseconds
+    package let longestAttempt: Nanoseconds
+
+    // MARK: Settings that apply unchanged
+
+    private let settings: Settings
+
+    var connectTimeout: Nanoseconds { settings.connectTimeout }
+    package var quarantines: Bool { settings.quarantines }
+    package var times: QuarantineTimes { settings.quarantineTimes }
+    var watchesClocks: Bool { settings.watchesClocks }
+    var driftPartsPerMillion: Int64 { settings.driftPartsPerMillion }
+    var retryDelay: Nanoseconds { settings.retryDelay }
+    var fallbackDelay: Nanoseconds { settings.fallbackDelay }
+    var lossMargin: Nanoseconds? { settings.lossMargin }
+    var inFlightLimit: ClosedRange<Int> { settings.inFlightLimit }
+    var awaitsReleaseRetries: Bool { settings.awaitsReleaseRetries }
+
+    /// - Parameter lists: See ``Quorum/init(nodes:lists:)``.
+    package init(_ settings: Settings = .standard, stores: [Capabilities], lists: [NodeSet] = []) {
+        precondition((1...Limits.nodes).contains(stores.count), "1 to \(Limits.nodes) nodes, not \(stores.count)")
+        self.settings = settings
+        self.stores = stores
+        nodeCount = stores.count
+        quorum = Quorum(nodes: nodeCount, lists: lists)
+        let all = NodeSet(first: nodeCount)
+        // Queues keep no order if a request can win a list without them.
+        hasQueues = !quorum.isMetInOneList(by: all.filter { !stores[$0].hasAllModes })
+        needingConfirmation = all.filter { settings.quarantines && stores[$0].canBeDeposed }
+
+        nodeTimeout = settings.nodeTimeout * stores.map(\.roundTrips).reduce(1, max)
+        patience = Rules.patience(nodeTimeout: nodeTimeout)
+        overloadDelay = min(max(patience * 2 / 3, nodeTimeout * 2), patience)
+        stallWait = patience - nodeTimeout + settings.connectTimeout
+        // Closing a connection must not cut a reclaim short.
+        silenceTimeout = max(settings.nodeTimeout * 10, QuarantineTimes.standard.shortest)
+        slowDialAllowance = stores.map(\.shortestDialTimeout).reduce(.zero, max)
+
+        // Safety needs these to be shorter than the quarantine, so they are fractions of it, and no other setting has a part in them.
+        let reaction = settings.quarantineTimes.reaction
+        confirmationLifetime = reaction * 5 / 6
+        probeInterval = reaction / 3
+        dialPause = reaction / 6
+        longestAttempt = Rules.longestAttempt(settings)
+    }
+
+    package func dialTimeout(of node: Int) -> Nanoseconds { max(connectTimeout, stores[node].shortestDialTimeout) }
+
+    /// After this much silence, a new connection that answers replaces the open one: 1 s by default. MySQL and etcd answer a new
+    /// connection while a slow commit blocks the open one, so they get the whole patience.
+    func silenceBeforeReplacement(of node: Int) -> Nanoseconds {
+        max(max(nodeTimeout * 2, probeInterval), stores[node].isPipelined ? .zero : patience)
+    }
+
+    func retryDelay(random: UInt64) -> Nanoseconds {
+        Rules.retryDelay(retryDelay, jitter: settings.retryJitter, random: random)
+    }
+
+    func drift(of ttl: Nanoseconds) -> Nanoseconds { Rules.drift(of: ttl, partsPerMillion: driftPartsPerMillion) }
+}
