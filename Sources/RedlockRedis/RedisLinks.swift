@@ -23,11 +23,11 @@ package final class RedisLinks: NodeLinks {
     private let keys: KeySpace
     private let purpose: Purpose
     private let checksRecord: Bool
-    private var outbox: Outbox
+    private var sendBuffer: SendBuffer
     private var scripts = ScriptCache()
-    /// The nodes that do not share the bytes of the outbox, because their keys have a hash tag.
+    /// The nodes that do not share the bytes of the send buffer, because their keys have a hash tag.
     private var clusters = NodeSet()
-    /// The nodes with bytes that were written past the outbox.
+    /// The nodes with bytes that were written past the send buffer.
     private var unflushed = NodeSet()
 
     /// - Parameters:
@@ -41,7 +41,7 @@ package final class RedisLinks: NodeLinks {
         self.identity = identity
         self.keys = keys
         self.purpose = purpose
-        outbox = Outbox(label: identity.label, keys: keys)
+        sendBuffer = SendBuffer(label: identity.label, keys: keys)
         nodes = zip(addresses, knownServers).map { Node(address: $0, known: $1) }
     }
 
@@ -59,7 +59,7 @@ package final class RedisLinks: NodeLinks {
         let known = nodes[node].known
         let link = RedisLink(to: nodes[node].address, keys: keys, known: known, for: purpose) {
             [self] server, keys, handler in
-            outbox.drop(node)
+            sendBuffer.drop(node)
             if keys.isOnCluster { clusters.insert(node) }
             return NodeConnection(
                 to: signingIn(server, as: node), keys: keys, by: known.connectors, identity: identity,
@@ -67,7 +67,7 @@ package final class RedisLinks: NodeLinks {
                 addressOfMember: { [self] endpoint in
                     nodes[node].address.server(
                         endpoint, hostName: known.members.first { $0.endpoint == endpoint }?.hostName)
-                }, onFailedBatch: { [self] in outbox.refusingBatches.insert(node) }, handler: handler)
+                }, onFailedBatch: { [self] in sendBuffer.refusingBatches.insert(node) }, handler: handler)
         }
         nodes[node].link = link
         link.open { [self] event in
@@ -120,7 +120,7 @@ package final class RedisLinks: NodeLinks {
 
     package func send(_ command: Command, to targets: NodeSet) {
         let command = scripts.prepare(command, for: targets)
-        outbox.add(command, for: targets.subtracting(clusters))
+        sendBuffer.add(command, for: targets.subtracting(clusters))
         for node in targets.intersection(clusters) {
             nodes[node].link?.connection?.take(command)
             unflushed.insert(node)
@@ -134,11 +134,11 @@ package final class RedisLinks: NodeLinks {
 
     package func flush() {
         // A failed write ends the connection, and the engine may then send more commands.
-        while !outbox.isEmpty || !unflushed.isEmpty {
+        while !sendBuffer.isEmpty || !unflushed.isEmpty {
             // One check for exclusive access, and not two for each node.
             let nodes = nodes
             let others = exchange(&unflushed, with: NodeSet())
-            let written = outbox.handOut { nodes[$0].link?.connection?.take($1, of: $2) }
+            let written = sendBuffer.handOut { nodes[$0].link?.connection?.take($1, of: $2) }
             for node in written.union(others) { nodes[node].link?.connection?.flush() }
             for node in others { nodes[node].listener?.flush() }
         }

@@ -15,11 +15,11 @@ struct BatchScriptTests {
 
     /// For three nodes, of which the last takes no batch scripts: how many commands each reply answers, and the bytes.
     private func sent(_ commands: [Command]) -> [(counts: [Int32], bytes: [UInt8])] {
-        var outbox = Outbox()
-        outbox.refusingBatches = NodeSet(2)
-        for command in commands { outbox.add(command, for: NodeSet(first: 3)) }
+        var sendBuffer = SendBuffer()
+        sendBuffer.refusingBatches = NodeSet(2)
+        for command in commands { sendBuffer.add(command, for: NodeSet(first: 3)) }
         var sent: [(counts: [Int32], bytes: [UInt8])] = Array(repeating: ([], []), count: 3)
-        _ = outbox.handOut { sent[$0] = ($2.map(\.count), $1) }
+        _ = sendBuffer.handOut { sent[$0] = ($2.map(\.count), $1) }
         return sent
     }
 

@@ -3,7 +3,7 @@ internal import RedlockCore
 /// The bytes of the commands that are sent at the end of the loop iteration, gathered for each node.
 ///
 /// A command usually goes to all nodes, so nodes share their bytes while they are to get the same commands.
-struct Outbox {
+struct SendBuffer {
     /// Nodes that are to get the same bytes.
     private struct Stream {
         var nodes = NodeSet()
