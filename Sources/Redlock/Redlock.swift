@@ -108,7 +108,7 @@ public final class Redlock: Sendable {
     ) throws(RedlockError) {
         try configuration.checkRanges()
         var settings = configuration.settings
-        if case .manual = time { settings.awaitsReleaseRetries = false }
+        if case .manual = time { settings.shutdownGrace = .zero }
         let stores = stores ?? nodes.map { _ in .memory }
         let policy = Policy(settings, stores: stores, lists: lists)
         self.lists = lists

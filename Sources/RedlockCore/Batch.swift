@@ -9,14 +9,16 @@ struct Batch: ~Copyable {
     /// Parts of broadcasts that are over. They leave in one directive at the end.
     var finishedParts: [BroadcastPart] = []
 
+    /// What the requests have yet to learn from the nodes. Empty between inputs.
+    var nodeEvents = Deque<(node: Int, Nodes.Event)>()
+    var hasAvailabilityChanged = false
+
     var now: Instant { context.now }
     var policy: Policy { context.policy }
 
     mutating func answer(_ answer: consuming CallerAnswer) { directives.append(.answer(answer)) }
 
-    mutating func send(_ commands: [Command], to node: Int) {
-        for command in commands { directives.append(.send(command, to: node)) }
-    }
+    mutating func post(_ event: Nodes.Event, of node: Int) { nodeEvents.append((node, event)) }
 
     mutating func report(_ report: @autoclosure () -> Report) {
         if reports { directives.append(.report(report())) }

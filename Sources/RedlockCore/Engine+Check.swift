@@ -32,7 +32,7 @@ extension Engine {
     ///
     /// It reads every request. Script tests and the simulator call it after every batch, and the library does not.
     package func check() -> Invariant? {
-        guard !nodes.hasEvents else { return .events }
+        guard nodeEvents.isEmpty else { return .events }
         let waiting = requests.waiting
         guard !waiting.hasTurns else { return .turns }
         guard !requests.locks.hasChanges else { return .changes }

@@ -14,21 +14,25 @@ package struct Engine: Sendable {
     private var shutdown = Shutdown.notRequested
     /// The finished parts of the last batch, kept for their capacity.
     private var spareParts: [BroadcastPart] = []
+    /// Empty between batches, and kept for its capacity.
+    var nodeEvents = Deque<(node: Int, Nodes.Event)>()
     /// Whether to append ``Directive/report(_:)``. It may change at any time.
     package var reports: Bool
 
-    private enum Shutdown {
+    private enum Shutdown: Equatable {
         case notRequested
-        /// Waiting for requests to end, and for releases that the group of votes does not track.
-        case draining
-        case awaitingVotes
+        /// A lease lasts until its holder releases it, or its validity is over.
+        case awaitingRequests
+        /// See ``Nodes/awaitsWrites(until:at:)``.
+        case awaitingWrites(until: Instant)
+        case awaitingVotes(writesUntil: Instant)
         case done
     }
 
     package init(_ policy: Policy, reports: Bool = false) {
         self.policy = policy
         self.reports = reports
-        nodes = Nodes(count: policy.nodeCount, inFlightLimit: policy.inFlightLimit)
+        nodes = Nodes((0..<policy.nodeCount).map { Node($0, policy: policy) })
     }
 
     /// Returns an ID for a request that is about to be made; nil if ``Limits/locks`` requests are being served.
@@ -44,6 +48,7 @@ package struct Engine: Sendable {
             for node in nodes.all {
                 next = min(next, nodes.deadline(of: node, isHolding: requests.isHolding, policy: policy))
             }
+            if case .awaitingWrites(let end) = shutdown { next = min(next, end) }
             pauses.expectCall(at: next)
             return next
         }
@@ -71,8 +76,9 @@ package struct Engine: Sendable {
         swap(&batch.context.generator, &generator)
         swap(&batch.directives, &directives)
         swap(&batch.finishedParts, &spareParts)
+        swap(&batch.nodeEvents, &nodeEvents)
         batch.finishedParts.empty()
-        var effects = Effects(nodes: exchange(&nodes, with: Nodes(count: 0)), batch: batch)
+        var effects = Effects(nodes: exchange(&nodes, with: Nodes([])), batch: batch)
         // Before the inputs, because they may answer commands from before a gain of the clock. Such answers say nothing
         // about the time after the gain.
         if let wall, shutdown != .done, policy.watchesClocks,
@@ -84,6 +90,7 @@ package struct Engine: Sendable {
         inputs.reverse()
         while !inputs.isEmpty { handle(inputs.removeLast(), effects: &effects) }
         swap(&effects.nodes, &nodes)
+        swap(&effects.batch.nodeEvents, &nodeEvents)
         spareParts = effects.batch.flushParts()
         swap(&effects.batch.context.generator, &generator)
         swap(&effects.batch.directives, &directives)
@@ -104,7 +111,7 @@ extension Engine {
     private mutating func handle(_ input: Input, effects: inout Effects) {
         guard shutdown != .done else { return answerUnserved(input, effects: &effects) }
         switch input {
-        case .start: for node in effects.nodes.all { effects.nodes.connect(node, into: &effects.batch) }
+        case .start: for node in effects.nodes.all { update(node, effects: &effects) { $0.dial(&$1) } }
         case .acquire(let lock, let request): requests.acquire(lock, request: request, effects: &effects)
         case .adopt(let lock, let request, let adoption):
             requests.adopt(lock, request: request, adoption: adoption, effects: &effects)
@@ -120,13 +127,13 @@ extension Engine {
         case .cancel(let lock): requests.cancel(lock, effects: &effects)
         case .adminRequest(let id, let request): adminRequests.begin(request, id: id, effects: &effects)
         case .connected(let node, let connection, let handshake):
-            effects.nodes.handleHandshake(
-                node, on: connection, handshake: handshake, isWanted: { requests.locks.wants($0) }, into: &effects.batch
-            )
+            update(node, effects: &effects) { $0.handleHandshake(handshake, on: connection, into: &$1) }
         case .handshakeError(let node, let connection, let text):
-            effects.nodes.recordHandshakeError(node, on: connection, text: text)
+            update(node, effects: &effects) { node, _ in node.recordHandshakeError(text, on: connection) }
         case .disconnected(let node, let connection, let reason, let kind):
-            effects.nodes.handleDisconnect(node, on: connection, reason: reason, kind: kind, into: &effects.batch)
+            update(node, effects: &effects) {
+                $0.handleDisconnect(of: connection, reason: reason, kind: kind, into: &$1)
+            }
         case .answers(let node, let connection, let answers):
             for answer in answers where shutdown != .done {
                 route(answer, of: node, connection: connection, effects: &effects)
@@ -134,7 +141,7 @@ extension Engine {
             }
             return
         case .pushed(let node, let connection, let push):
-            effects.nodes.handlePush(node, on: connection, push: push, into: &effects.batch)
+            effects.nodes.handlePush(push, of: node, on: connection, into: &effects.batch)
         case .timer(let receivedUntil): handleTimer(receivedUntil: receivedUntil, effects: &effects)
         case .shutdown: beginShutdown(effects: &effects)
         case .votesEnded: endShutdown(effects: &effects)
@@ -142,11 +149,17 @@ extension Engine {
         finishInput(effects: &effects)
     }
 
+    private func update<Result>(_ node: Int, effects: inout Effects, by input: (inout Node, inout Batch) -> Result)
+        -> Result
+    {
+        effects.nodes.update(node, isWanted: { requests.locks.wants($0) }, in: &effects.batch, by: input)
+    }
+
     private mutating func route(_ answer: Answer, of node: Int, connection: ConnectionID, effects: inout Effects) {
-        guard
-            let (sent, vote) = effects.nodes.match(
-                answer, of: node, on: connection, isWanted: { requests.locks.wants($0) }, into: &effects.batch)
-        else { return }
+        let match = update(node, effects: &effects) { node, batch in
+            node.handleAnswer(answer, on: connection, isWanted: { requests.locks.wants($0) }, into: &batch)
+        }
+        guard let (sent, vote) = match else { return }
         if case .adminRequest(let id) = sent.purpose {
             return adminRequests.record(vote, answer: answer, from: node, id: id, into: &effects.batch)
         }
@@ -154,7 +167,9 @@ extension Engine {
     }
 
     private mutating func routeNodeEvents(effects: inout Effects) {
-        while let (node, event) = effects.nodes.nextEvent() {
+        // First, so that a request whose vote fails already knows for how long to wait.
+        if exchange(&effects.batch.hasAvailabilityChanged, with: false) { requests.updateInterruptions(effects) }
+        while let (node, event) = effects.batch.nodeEvents.popFirst() {
             if case .failed(.adminRequest(let id), let failure) = event {
                 adminRequests.record(.failed(failure), answer: nil, from: node, id: id, into: &effects.batch)
             } else {
@@ -167,14 +182,19 @@ extension Engine {
     private mutating func finishInput(effects: inout Effects) {
         routeNodeEvents(effects: &effects)
         requests.settle(effects: &effects)
-        if shutdown == .draining, isDrained(effects.nodes) { awaitVotes(effects: &effects) }
+        if effects.batch.isShuttingDown { advanceShutdown(effects: &effects) }
     }
 
     private mutating func handleTimer(receivedUntil: Instant, effects: inout Effects) {
         for node in effects.nodes.all {
-            var timer = effects.nodes.beginTimer(of: node, receivedUntil: receivedUntil)
-            while effects.nodes.handleNextDue(&timer, isHolding: requests.isHolding, into: &effects.batch) {
+            // Each command times out once.
+            for _ in 0..<effects.nodes.waitingCount(of: node) + Limits.callsPerTimer {
+                let hasMore = update(node, effects: &effects) { node, batch in
+                    node.handleNextDue(
+                        isHolding: requests.isHolding, receivedUntil: min(receivedUntil, batch.now), into: &batch)
+                }
                 routeNodeEvents(effects: &effects)
+                if !hasMore { break }
             }
             requests.applyChanges(effects: &effects)
         }
@@ -190,34 +210,32 @@ extension Engine {
 extension Engine {
     private mutating func beginShutdown(effects: inout Effects) {
         guard shutdown == .notRequested else { return }
-        shutdown = .draining
+        shutdown = .awaitingRequests
         effects.batch.isShuttingDown = true
         requests.shutDown(effects: &effects)
-        effects.nodes.hurryProbes(at: effects.batch.context)
-        for node in effects.nodes.all { effects.nodes.stopListening(node, into: &effects.batch) }
+        effects.nodes.beginShutdown(&effects.batch)
     }
 
-    /// Whether only votes in flight are left. That moment comes: a lease lasts until its holder releases it or its validity is over, and
-    /// no release is awaited on more than two connections, or for longer than a TTL if it keeps a key.
-    private func isDrained(_ nodes: borrowing Nodes) -> Bool {
-        requests.locks.count == 0 && !nodes.awaitsReleases(policy)
-    }
-
-    /// A quorum has decided each release, but the slower nodes would keep their keys if the connections were closed now.
-    private mutating func awaitVotes(effects: inout Effects) {
+    private mutating func advanceShutdown(effects: inout Effects) {
+        if shutdown == .awaitingRequests, requests.locks.count == 0 {
+            shutdown = .awaitingWrites(until: effects.now + policy.shutdownGrace)
+        }
+        guard case .awaitingWrites(let end) = shutdown, !effects.nodes.awaitsWrites(until: end, at: effects.context)
+        else { return }
+        // A quorum has decided each release, but the slower nodes would keep their keys if the connections were closed now.
         effects.nodes.dropQueued(&effects.batch)
         routeNodeEvents(effects: &effects)
-        shutdown = .awaitingVotes
+        shutdown = .awaitingVotes(writesUntil: end)
         effects.batch.directives.append(.awaitVotes)
     }
 
     private mutating func endShutdown(effects: inout Effects) {
-        // A release that has timed out meanwhile may have to be awaited for longer.
-        guard isDrained(effects.nodes) else {
-            shutdown = .draining
+        // A release may have failed meanwhile.
+        if case .awaitingVotes(let end) = shutdown, effects.nodes.awaitsWrites(until: end, at: effects.context) {
+            shutdown = .awaitingWrites(until: end)
             return
         }
-        for node in effects.nodes.all { effects.nodes.close(node, into: &effects.batch) }
+        effects.nodes.close(&effects.batch)
         routeNodeEvents(effects: &effects)
         shutdown = .done
         _ = effects.batch.flushParts()

@@ -115,7 +115,7 @@ package enum Report: Sendable {
     /// `held`: the time since the grant.
     case lost(LockID, Loss, held: Nanoseconds)
     case released(LockID, held: Nanoseconds)
-    /// No quorum has confirmed the release. It is repeated; see ``ReleaseRetries`` and ``OwedReleases``.
+    /// No quorum has confirmed the release. It is repeated; see ``Outbox``.
     case releaseFailed(LockID, held: Nanoseconds)
     case connected(node: Int)
     /// Once for each outage, and once more for each change of its kind.
@@ -134,7 +134,7 @@ package enum Report: Sendable {
     case unverified(node: Int, String)
     /// The node evicts keys by this policy when its memory is full. Once for each node.
     case evicts(node: Int, policy: String)
-    /// ``Limits/owedReleasesPerNode`` was reached, so a key is left to its TTL.
+    /// ``Outbox/capacity`` was reached, so a key is left to its TTL.
     case releaseDropped(node: Int)
     /// A request was refused, or a lease was lost, while it waited for capacity at the nodes. Once, until nothing waits.
     case overloaded
@@ -151,7 +151,7 @@ package enum Outage: Hashable, Sendable {
     case unreachable
     /// The node answers, but gives this client no locks. It has too many clients, speaks another protocol, or is a replica.
     case turnedAway
-    /// The client's settings do not fit the node; see ``Denials``.
+    /// The client's settings do not fit the node; see ``Denial``.
     case denied
     /// The node answers that it cannot serve yet.
     case notReady

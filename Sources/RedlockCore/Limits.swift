@@ -61,17 +61,6 @@ package enum Limits {
     /// How long after its batch a command may be written before its node gets that time back.
     package static let lateWrite = Nanoseconds.milliseconds(1)
 
-    /// Releases kept for one node that cannot be reached. Beyond this the oldest release is dropped, and its key is
-    /// left to its TTL.
-    package static let owedReleasesPerNode = 65_536
-
-    /// The pauses before the repeats of a release that has failed. Together they outlast the default TTL.
-    package static let releaseRetryDelays: [Nanoseconds] = [1, 2, 4, 8, 16].map { .seconds($0) }
-    /// How many of those repeats a shutdown waits for.
-    static let releaseRetriesAtShutdown = 2
-    /// The ``ReleaseRetries`` of one node. Further keys are left to their TTL.
-    static let releaseRetries = 4_096
-
     /// Repairs of a lease between one round that was won and the next.
     package static let repairsPerRound = 8
 
@@ -117,10 +106,6 @@ package enum Limits {
     /// For how long a replica that has left may be about to replace its primary. Redis waits as long for it (`repl-backlog-ttl`).
     static let missingReplicaMemory = Nanoseconds.seconds(3_600)
 
-    /// The ``RecentWrites`` of one node: their number, and the time between the first and the last. Older keys are left to their TTL.
-    static let recentWrites = 16_384
-    static let recentWriteAge = Nanoseconds.seconds(10)
-
     /// How many elements a reused array keeps capacity for after a large batch.
     @usableFromInline package static let keptElements = 1_024
     /// The same in bytes, for the commands that one turn of the driver has gathered to send.
@@ -151,24 +136,6 @@ package enum Limits {
     package static let firstIdleDelay = Nanoseconds.milliseconds(1)
     package static let longestIdleDelay = Nanoseconds.milliseconds(10)
 
-    /// The time from one dial of a node to the next, doubled from the first to the last.
-    package static let firstReconnectDelay = Nanoseconds.milliseconds(10)
-    package static let lastReconnectDelay = Nanoseconds.seconds(1)
-
-    /// Whether a connection has lasted long enough for the next pause to be the first one again: as long as the last
-    /// pause.
-    ///
-    /// Answers do not count, because a node that answers and then closes would be dialled hundreds of times in 10 s.
-    static func isProven(connectedAt: Instant, at now: Instant) -> Bool {
-        now - connectedAt >= lastReconnectDelay
-    }
-
-    /// The pause after this many failures in a row. It doubles with each, and is random in its upper half, so that
-    /// clients do not dial in step.
-    static func reconnectDelay(after failures: Int, random: UInt64) -> Nanoseconds {
-        let half = min(firstReconnectDelay * (1 << Int64(min(failures, 10))), lastReconnectDelay) / 2
-        return half + Nanoseconds(upTo: half, random: random)
-    }
 }
 
 // MARK: - Fencing tokens

@@ -53,7 +53,7 @@ package final class Policy: Sendable {
     var fallbackDelay: Nanoseconds { settings.fallbackDelay }
     var lossMargin: Nanoseconds? { settings.lossMargin }
     var inFlightLimit: ClosedRange<Int> { settings.inFlightLimit }
-    var awaitsReleaseRetries: Bool { settings.awaitsReleaseRetries }
+    var shutdownGrace: Nanoseconds { settings.shutdownGrace }
 
     /// - Parameter lists: See ``Quorum/init(nodes:lists:)``.
     package init(_ settings: Settings = .standard, stores: [Capabilities], lists: [NodeSet] = []) {

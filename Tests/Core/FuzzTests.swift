@@ -88,8 +88,8 @@ private struct Fuzzer {
     private var validUntil: [LockID: Instant] = [:]
     /// The last fencing token of each key.
     private var ownerIDs: [String: Int64] = [:]
-    /// An earlier connection, for late events.
-    private var stale: ConnectionID?
+    /// An earlier connection of each node, for late events.
+    private var stale: [Int: ConnectionID] = [:]
 
     init(seed: UInt64, areHonest: Bool, reports: Bool = true, at location: SourceLocation = #_sourceLocation) {
         random = SplitMix64(seed: seed)
@@ -198,7 +198,7 @@ private struct Fuzzer {
 
     private mutating func disconnect(_ node: Int) {
         guard script.connection(node) != nil else { return }
-        stale = script.connection(node)
+        stale[node] = script.connection(node)
         if areHonest {
             // Some of the commands in flight arrived, and all answers are lost.
             let commands = script.unanswered(node)
@@ -209,7 +209,7 @@ private struct Fuzzer {
     }
 
     private mutating func bringStaleNews(_ node: Int) {
-        guard let stale else { return }
+        guard let stale = stale[node] else { return }
         guard script.connection(node) != stale else { return }
         switch Int.random(in: 0..<3, using: &random) {
         case 0: script.handle(.connected(node: node, stale, .server(NodeFacts())))

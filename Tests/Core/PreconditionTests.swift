@@ -24,35 +24,20 @@ struct PreconditionTests {
         all["a proposal is a number that nodes store"] = { _ in _ = Fencing(proposing: 0) }
         all["an in-flight limit has room for a command"] = { _ in _ = InFlightLimit(0...1) }
         all["a command is written after its batch"] = {
-            $0.session.inFlight.restartTimeouts(since: .distantFuture, at: $0.batch.now, policy: $0.policy)
+            $0.inFlight.restartTimeouts(since: .distantFuture, at: $0.batch.now, policy: $0.policy)
         }
         all["a node has one subscription connection"] = {
-            for _ in 1...2 { $0.listener.connect($0.connection, until: $0.batch.context.now + .seconds(1)) }
-        }
-        all["a subscription needs a connection"] = { $0.listener.recordSubscription(for: .none) }
-        all["a refusal comes over a connection"] = { _ = $0.listener.takeRefused() }
-        all["a subscription connection ends once"] = { $0.listener.backOff(at: &$0.batch.context) }
-        all["a command is repeated on its own connection"] = {
-            _ = $0.session.resend(
-                .init(Command(asking: .clock), at: $0.batch.context),
-                at: $0.batch.context)
-        }
-        all["a node is disconnected before it is closed"] = {
-            if $0.session.dialer.beginDial($0.connection, timeout: .seconds(1), at: $0.batch.context) {
-                $0.session.close()
+            for _ in 1...2 {
+                $0.listener.begin($0.node.newDial(at: $0.batch.now, timeout: .seconds(1)), into: &$0.batch)
             }
         }
+        all["the node is not connected"] = { _ = $0.node.connection }
         all["a subscription ends on its own connection"] = {
             $0.nodes.unsubscribe(from: [], on: NodeSet(0), isLast: true, into: &$0.batch)
         }
         all["a quarantine begins before its next vote is counted"] = {
-            $0.nodes.stopListening(0, into: &$0.batch)
-            _ = $0.nodes.match(.granted, of: 0, on: $0.connection, isWanted: { _ in true }, into: &$0.batch)
-        }
-        all["time-outs are counted one by one"] = {
-            var timer = $0.nodes.beginTimer(of: 0)
-            $0.nodes.stopListening(0, into: &$0.batch)
-            _ = $0.nodes.handleNextDue(&timer, isHolding: false, into: &$0.batch)
+            $0.batch.post(.listening, of: 0)
+            $0.nodes.update(0, isWanted: { _ in true }, in: &$0.batch) { _, _ in }
         }
         all["a resource has one contention"] = { _ = $0.contentions.add(Contention(key: $0.key)) }
         all["a request leaves the queue once"] = { _ in
@@ -65,7 +50,7 @@ struct PreconditionTests {
         }
         all["a contention is left idle"] = { $0.contentions.remove(0) }
         all["the generator was lent"] = { _ = $0.batch.context.random() }
-        all["has no first"] = { _ = $0.session.takeAnswered(at: $0.batch.context) }
+        all["has no first"] = { _ = $0.deque.removeFirst() }
         all["has no element 0"] = { _ = $0.deque[0] }
         all["has no element 1"] = { $0.deque[1] = 0 }
         all["nodes, not 0"] = { _ in _ = Engine(Policy(nodes: 0)) }
@@ -87,16 +72,16 @@ struct PreconditionTests {
 private final class Parts {
     let policy = Policy(nodes: 1)
     let key = ResourceKey(bytes: [1])
-    let connection = ConnectionID(number: 1)
     var tally = Tally(nodes: 1)
     var counters = FencingCounters()
     var lock = LockSession(
         LockID(generation: 0, index: 0), request: AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture),
         at: Instant(nanoseconds: 0))
-    var nodes = Nodes(count: 1)
+    var nodes = Nodes([Node(0, policy: Policy(nodes: 1))])
     var waiting = Waiting()
-    var session = NodeSession()
-    var listener = Listener()
+    var node = Node(0, policy: Policy(nodes: 1))
+    var inFlight = CommandsInFlight()
+    var listener = Listener(node: 0)
     var deque = Deque<Int>()
     /// Has one contention, with a head.
     var contentions = ContentionTable()

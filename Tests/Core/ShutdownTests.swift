@@ -263,7 +263,7 @@ struct ShutdownTests {
     }
 
     @Test(
-        "A shutdown waits for a late release only on an unpipelined link, and for one reconnect at most",
+        "A shutdown waits for a late release only on an unpipelined link, and for 5 s at most",
         arguments: [false, true], [false, true])
     func lateRelease(isPipelined: Bool, answers: Bool) {
         play(nodes: 1, stores: [isPipelined ? .redis : .mariaDB]) { script in
@@ -288,7 +288,7 @@ struct ShutdownTests {
             script.advance(by: .milliseconds(500))
             script.disconnect(0)
             script.shutdown()
-            let end = script.now + .seconds(11)
+            let end = script.now + .seconds(5)
             while !script.isClosed, script.now < end {
                 script.advance(to: script.nextDeadline)
                 for node in 0..<2 where script.connection(node) != nil && !script.isUp(node) { script.connected(node) }
@@ -312,15 +312,15 @@ struct ShutdownTests {
 
     @Test(
         "A shutdown does not wait for a node that it never reached, or that refuses the next dial",
-        arguments: [false, true])
-    func unreachable(wasConnected: Bool) {
-        play(nodes: 1, stores: [.mariaDB], connected: wasConnected) { script in
+        arguments: [false, true], [Capabilities.redis, .mariaDB])
+    func unreachable(wasConnected: Bool, store: Capabilities) {
+        play(nodes: 1, stores: [store], connected: wasConnected) { script in
             script.acquire()
             script.disconnect(0)
             script.shutdown()
             #expect(script.isClosed != wasConnected)
             guard wasConnected else { return }
-            script.advance(by: Limits.firstReconnectDelay)
+            script.advance(by: ReconnectBackoff.firstDelay)
             script.disconnect(0)
             #expect(script.isClosed)
         }
@@ -333,7 +333,7 @@ struct ShutdownTests {
             script.advance(by: script.policy.nodeTimeout)
             script.shutdown()
             script.advance(by: script.policy.nodeTimeout)
-            #expect(script.sent(0).filter(\.isRelease).map(\.scriptMode) == [.digest, .source])
+            #expect(script.sent(0).filter(\.isRelease).map(\.scriptMode) == [.digest, .loaded])
         }
     }
 }

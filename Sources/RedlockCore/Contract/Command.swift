@@ -13,7 +13,7 @@ package struct Command: Hashable, Sendable {
     package enum ScriptMode: Hashable, Sendable {
         case digest
         case source
-        /// For an acquire that cannot wait to be sent again: the link sends the source unless the server has it.
+        /// For an acquire or a release that cannot wait to be sent again: the link sends the source unless the server has it.
         case loaded
     }
 
@@ -61,10 +61,6 @@ package struct Command: Hashable, Sendable {
     package var isExtension: Bool { if case .verb(.extend) = operation { true } else { false } }
     var isRepair: Bool { if case .verb(.repair) = operation { true } else { false } }
     package var isRelease: Bool { if case .verb(.release) = operation { true } else { false } }
-
-    /// Whether a node's answer is a vote. A node whose clock or role has changed must not vote, so the client checks
-    /// both before such a command.
-    var isVote: Bool { !isRelease && !isRepair }
 
     /// Whether it leaves a key behind that must be released.
     package var setsKey: Bool { isAcquire || isRepair }

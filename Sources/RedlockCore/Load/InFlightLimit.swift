@@ -61,11 +61,3 @@ struct InFlightLimit: Sendable {
         fastest = .forever
     }
 }
-
-extension NodeSession {
-    /// Whether its votes count, at least those on renewals: now, or after the first handshake or the stall that is under way.
-    var mayVoteSoon: Bool { dialer.failure == nil && trust.alias == nil }
-
-    /// The vote of a command that was never sent, because too few nodes had capacity.
-    var failureWithoutCapacity: Vote.Failure { dialer.failure ?? (isStalled ? .stalled : .overloaded) }
-}

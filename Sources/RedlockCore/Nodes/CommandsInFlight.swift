@@ -4,7 +4,7 @@
 /// that times out is late, but stays here, because its answer may still come.
 struct CommandsInFlight: Sendable {
     /// Oldest first. Their deadlines never fall along the queue.
-    private(set) var all = Deque<PendingCommand>()
+    private var all = Deque<PendingCommand>()
     /// How many of the oldest have timed out.
     private var timedOut = 0
     /// How many of those are not releases.
@@ -12,13 +12,14 @@ struct CommandsInFlight: Sendable {
     private var lastAnswerAt = Instant(nanoseconds: 0)
     /// How long the last answer took.
     private(set) var lastDelay = Nanoseconds.zero
-    private(set) var limit: InFlightLimit
-
-    init(limit: InFlightLimit) { self.limit = limit }
 
     /// A stalled node gets no new votes until it has answered the late ones. Releases are always sent, so they stall only a node that is
     /// silent. Otherwise a steady stream of releases would keep a slow node stalled.
-    private(set) var isStalled = false
+    private(set) var stalledSince: Instant?
+
+    var isStalled: Bool { stalledSince != nil }
+    var count: Int { all.count }
+    var commands: [PendingCommand] { (0..<count).map { all[$0] } }
 
     /// Whether the oldest command has timed out.
     var hasLate: Bool { timedOut > 0 }
@@ -31,11 +32,11 @@ struct CommandsInFlight: Sendable {
 
     var nextTimeout: Instant { timedOut < all.count ? all[timedOut].deadline : .distantFuture }
 
-    /// From when a new connection that answers shows that this one is dead: after this much silence.
+    /// From when a new connection that answers shows that this stalled one is dead: after this much silence.
     ///
     /// If even the commands that opened the connection are unanswered, the server is slow. Another connection would only add to its load.
-    func replaceableFrom(connectedAt: Instant?, silence: Nanoseconds) -> Instant {
-        guard isStalled, all[0].sentAt != connectedAt else { return .distantFuture }
+    func replaceableFrom(openedAt: Instant, silence: Nanoseconds) -> Instant {
+        guard waitingSince != openedAt else { return .distantFuture }
         return max(all[0].deadline, silentSince + silence)
     }
 
@@ -45,8 +46,8 @@ struct CommandsInFlight: Sendable {
     }
 
     /// Whether a change of the record, or a release that no broadcast waits for, is unanswered.
-    func hasUnawaitedWrites(includingTimedOut: Bool) -> Bool {
-        let first = includingTimedOut ? 0 : timedOut
+    func hasUnawaitedWrites(includingLate: Bool) -> Bool {
+        let first = includingLate ? 0 : timedOut
         return (first..<all.count).contains { index in
             let isAwaited = all[index].broadcast != nil
             return switch all[index].command.operation {
@@ -59,39 +60,27 @@ struct CommandsInFlight: Sendable {
 
     mutating func append(_ command: PendingCommand) { all.append(command) }
 
-    /// Removes the oldest command, which has been answered.
-    mutating func takeAnswered(at context: borrowing Context) -> PendingCommand {
-        let oldest = all.removeFirst()
-        limit.recordAnswer(sentAt: oldest.sentAt, inFlight: all.count + 1, at: context)
+    /// Removes the oldest command, which has been answered; nil if there is none.
+    mutating func takeAnswered(at now: Instant) -> PendingCommand? {
+        guard let oldest = all.popFirst() else { return nil }
         if hasLate {
             timedOut -= 1
             if !oldest.command.isRelease { lateVotes -= 1 }
-            isStalled = lateVotes > 0
+            if lateVotes == 0 { stalledSince = nil }
         }
-        lastAnswerAt = context.now
-        lastDelay = context.now - oldest.sentAt
+        lastAnswerAt = now
+        lastDelay = now - oldest.sentAt
         return oldest
     }
 
     /// Returns the command whose ``nextTimeout`` has come. No broadcast waits for it any longer.
-    mutating func timeOutNext() -> PendingCommand {
-        if !hasLate { limit.recordStall() }
+    mutating func timeOutNext(at now: Instant) -> PendingCommand {
         let late = all[timedOut]
         all[timedOut].broadcast = nil
         timedOut += 1
         if !late.command.isRelease { lateVotes += 1 }
-        if lateVotes > 0 || lastAnswerAt <= late.sentAt { isStalled = true }
+        if lateVotes > 0 || lastAnswerAt <= late.sentAt { stalledSince = stalledSince ?? now }
         return late
-    }
-
-    /// Removes all commands, because their connection has ended.
-    mutating func removeAll() -> [PendingCommand] {
-        timedOut = 0
-        lateVotes = 0
-        lastDelay = .zero
-        isStalled = false
-        limit.reset()
-        return all.removeAll()
     }
 
     /// Gives the commands that were sent since `start` the whole node timeout from now. They keep the instant at which

@@ -1,68 +1,109 @@
-/// One node's subscription connection. It is opened when a request waits, and closed when none has waited for a while.
+/// How waiters are notified of releases: a second connection to a node, subscribed to the channels of the resources that are waited for.
 ///
-/// It only makes attempts earlier. Nothing waits for it, and its loss only costs time.
+///     idle → connecting → ready → backing off → connecting → …
+///
+/// It is idle again when no request has waited for a while, or the node's connection for commands ends. It only makes attempts earlier.
+/// Nothing waits for it, and its loss only costs time.
 struct Listener: Sendable {
-    /// It is idle again when no request waits, or the node's other connection is down.
-    private(set) var phase = ConnectionPhase.idle
+    private enum State {
+        case idle
+        case connecting(ConnectionID, deadline: Instant)
+        case ready(ConnectionID, since: Instant)
+        case backingOff(until: Instant)
+    }
+
+    private let node: Int
+    private var state = State.idle
+    private var backoff = ReconnectBackoff()
     /// Contentions whose subscription is not answered yet, oldest first.
     private var unanswered = Deque<ContentionID>()
     /// The node refused a subscription on this connection, so no more are sent.
-    private(set) var isDenied = false
-    private var failures = 0
-    private var connectedAt = Instant(nanoseconds: 0)
+    private var isDenied = false
 
-    var isReady: Bool { phase.isReady }
-    var connection: ConnectionID? { phase.connection }
-    var deadline: Instant { phase.deadline }
-}
+    init(node: Int) { self.node = node }
 
-extension Listener {
-    mutating func connect(_ connection: ConnectionID, until deadline: Instant) {
-        precondition(self.connection == nil, "a node has one subscription connection")
-        phase = .connecting(connection, deadline: deadline)
+    var isIdle: Bool { if case .idle = state { true } else { false } }
+    var isReady: Bool { if case .ready = state { true } else { false } }
+
+    var connectionID: ConnectionID? {
+        switch state {
+        case .connecting(let id, _), .ready(let id, _): id
+        case .idle, .backingOff: nil
+        }
     }
 
-    /// Notes that the connection is made; false if it is not the one that was being dialled.
-    mutating func recordConnection(_ connection: ConnectionID, at now: Instant) -> Bool {
-        guard case .connecting(connection, _) = phase else { return false }
-        phase = .ready(connection)
-        connectedAt = now
-        isDenied = false
+    /// When the dial times out, or the backoff ends.
+    var deadline: Instant {
+        switch state {
+        case .connecting(_, let end), .backingOff(let end): end
+        case .idle, .ready: .distantFuture
+        }
+    }
+
+    mutating func begin(_ dial: Dial, into batch: inout Batch) {
+        precondition(isIdle, "a node has one subscription connection")
+        state = .connecting(dial.id, deadline: dial.deadline)
+        batch.directives.append(.listen(node: node, dial.id))
+    }
+
+    mutating func handleHandshake(on id: ConnectionID, into batch: inout Batch) {
+        guard case .connecting(id, _) = state else { return }
+        state = .ready(id, since: batch.now)
+        batch.post(.listening, of: node)
+    }
+
+    /// Subscribes to the channels of a resource. False if there is no connection, or the node denies subscriptions.
+    mutating func subscribe(to key: ResourceKey, for id: ContentionID, into batch: inout Batch) -> Bool {
+        guard isReady, !isDenied else { return false }
+        let names = key.names
+        for (position, name) in names.enumerated() {
+            // Of several names, the last to be confirmed counts.
+            unanswered.append(position == names.count - 1 ? id : .none)
+            batch.directives.append(.subscribe(key: name.bytes, node: node))
+        }
         return true
     }
 
-    /// Notes that a subscription was sent for this contention.
-    mutating func recordSubscription(for contention: ContentionID) {
-        precondition(isReady, "a subscription needs a connection")
-        unanswered.append(contention)
+    /// Returns the node's reason if it has refused a subscription.
+    mutating func handlePush(_ push: Push, on id: ConnectionID, into batch: inout Batch) -> String? {
+        guard case .ready(id, _) = state else { return nil }
+        switch push {
+        case .message(let message, let key): batch.post(.received(message, ResourceKey(bytes: key)), of: node)
+        case .subscribed: batch.post(.subscription(unanswered.popFirst(), isConfirmed: true), of: node)
+        case .unsubscribed: break
+        case .refused(let reason):
+            isDenied = true
+            batch.post(.subscription(unanswered.popFirst(), isConfirmed: false), of: node)
+            return reason
+        }
+        return nil
     }
 
-    /// Notes that the oldest subscription was answered.
-    mutating func takeAnswered() -> ContentionID? { unanswered.popFirst() }
-
-    mutating func takeRefused() -> ContentionID? {
-        precondition(isReady, "a refusal comes over a connection")
-        isDenied = true
-        return takeAnswered()
+    /// Call it at the ``deadline``.
+    mutating func handleTimer(_ batch: inout Batch) {
+        let wasDialling = connectionID != nil
+        stop(&batch)
+        if wasDialling { backOff(&batch) }
     }
 
-    /// Notes that the connection ended, or was never made.
-    mutating func backOff(at context: inout Context) {
-        precondition(connection != nil, "a subscription connection ends once")
+    /// Notes that the connection has ended, or was never made.
+    mutating func backOff(_ batch: inout Batch) {
+        becomeIdle(&batch)
+        state = .backingOff(until: batch.now + backoff.nextDelay(random: batch.context.random()))
+    }
+
+    mutating func stop(_ batch: inout Batch) {
+        if let connectionID { batch.directives.append(.stopListening(node: node, connectionID)) }
+        becomeIdle(&batch)
+    }
+
+    private mutating func becomeIdle(_ batch: inout Batch) {
+        if case .ready(_, let since) = state {
+            backoff.recordConnection(lasting: batch.now - since)
+            batch.post(.subscriptionsLost, of: node)
+        }
         unanswered = Deque()
-        forgetFailures(at: context.now)
-        phase = .backingOff(until: context.now + Limits.reconnectDelay(after: failures, random: context.random()))
-        failures += 1
-    }
-
-    mutating func close(at now: Instant) {
-        unanswered = Deque()
-        forgetFailures(at: now)
-        phase = .idle
-    }
-
-    /// Call it while the phase is still that of the connection that ends.
-    private mutating func forgetFailures(at now: Instant) {
-        if isReady, Limits.isProven(connectedAt: connectedAt, at: now) { failures = 0 }
+        isDenied = false
+        state = .idle
     }
 }

@@ -6,7 +6,7 @@ struct PendingCommand: Sendable {
         let purpose: Purpose
         /// Whose quarantine applies.
         let workload: Workload
-        /// How often this release was sent before; see ``ReleaseRetries``.
+        /// How often this release was sent before; see ``Outbox``.
         let retries: Int
 
         init(
@@ -23,24 +23,27 @@ struct PendingCommand: Sendable {
 
         /// Whether it sets a key again without being a vote.
         var isOptionalRepair: Bool { command.isRepair && !isRenewal }
+
+        /// The same command, for a node that does not know its script.
+        var withScriptSource: Content {
+            var command = command
+            command.scriptMode = .source
+            return Content(command, purpose: purpose, for: workload, retries: retries)
+        }
     }
 
     let content: Content
     /// Nil if no broadcast waits for it.
     var broadcast: BroadcastID?
-    var sentAt: Instant
+    let sentAt: Instant
     var deadline: Instant
 
     var purpose: Purpose { content.purpose }
     var command: Command { content.command }
 
     /// A command that is sent now, and times out after the node timeout.
-    init(
-        _ command: consuming Command, purpose: Purpose = .none, broadcast: BroadcastID? = nil,
-        for workload: Workload = .request, retries: Int = 0,
-        at context: borrowing Context
-    ) {
-        content = Content(command, purpose: purpose, for: workload, retries: retries)
+    init(_ content: Content, broadcast: BroadcastID? = nil, at context: borrowing Context) {
+        self.content = content
         self.broadcast = broadcast
         sentAt = context.now
         deadline = context.now + context.policy.nodeTimeout

@@ -3,11 +3,16 @@
 ///
 /// Behind a stalled node, a queued command counts as late, so that nobody waits for it who can do without.
 struct QueuedCommands: Sendable {
-    private(set) var all = Deque<PendingCommand>()
+    private var all = Deque<PendingCommand>()
     /// How many of the oldest are late.
     private var late = 0
     /// The owners of the acquires that are here, or have failed here.
     private var unsentOwners: Set<OwnerID> = []
+
+    var isEmpty: Bool { all.isEmpty }
+    var count: Int { all.count }
+    /// When the oldest command came; the distant future if there is none.
+    var since: Instant { isEmpty ? .distantFuture : all[0].sentAt }
 
     mutating func append(_ pending: PendingCommand) {
         all.append(pending)

@@ -40,7 +40,7 @@ extension LockSession {
     mutating func failWithoutCapacity(effects: inout Effects) -> Outcome? {
         machine.beginAttempt(as: effects.newOwnerID(), at: effects.context)
         refusals.beginAttempt(isExplained: false)
-        return recordFailures(effects.nodes.failuresWithoutCapacity, effects: &effects)
+        return recordFailures(effects.nodes.failuresWithoutCapacity(at: effects.context), effects: &effects)
     }
 
     private mutating func askAllNodes(_ command: Command, effects: inout Effects) -> Outcome? {

@@ -57,7 +57,7 @@ extension LockSession {
             if effects.now < minimumHold.end { effects.answer(.minimumHoldNotKept(id)) }
             return endRelease(effects: &effects)
         }
-        let targets = machine.release.failed.filter(effects.nodes.isResponsive)
+        let targets = machine.release.failed.intersection(effects.nodes.responsive(at: effects.context))
         let command = command(.release(keeping: minimumHold.keptKey(at: effects.now)))
         for node in effects.send(command, to: targets, purpose: .release(id)).asked {
             machine.recordReleaseVote(.pending, from: node, wasUnprotected: false, policy: effects.policy)

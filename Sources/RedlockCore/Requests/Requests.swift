@@ -242,7 +242,6 @@ extension Requests {
                     locks[index].handleShortenedKeys(on: node, by: time, effects: &effects), of: index,
                     effects: &effects)
             }
-        case .availabilityChanged: updateInterruptions(effects)
         case .listening: waiting.subscribeAll(on: node, effects: &effects)
         case .subscriptionsLost: waiting.forgetSubscriptions(on: node)
         case .subscription(let id?, isConfirmed: false): waiting.forgetSubscription(of: id, on: node)
@@ -259,7 +258,8 @@ extension Requests {
         }
     }
 
-    private mutating func updateInterruptions(_ effects: borrowing Effects) {
+    /// Call it when the availability of a node has changed.
+    mutating func updateInterruptions(_ effects: borrowing Effects) {
         for index in locks.used where locks[index].machine.isUndecided && waiting.ahead(of: index) != .holder {
             let before = locks[index].request.deadline
             locks[index].updateInterruption(effects)
@@ -355,7 +355,8 @@ extension Requests {
         {
             backlog.reportOverload(&effects.batch)
             locks[index].lose(
-                reason, votes: effects.nodes.failuresWithoutCapacity.map { .failed($0.failure) }, effects: &effects)
+                reason, votes: effects.nodes.failuresWithoutCapacity(at: effects.context).map { .failed($0.failure) },
+                effects: &effects)
             return
         }
         guard locks[index].machine.state == .idle else {

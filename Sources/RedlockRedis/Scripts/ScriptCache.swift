@@ -1,7 +1,7 @@
 internal import RedlockCore
 internal import RedlockIO
 
-/// Which servers have been sent the scripts that acquire.
+/// Which servers have been sent the scripts that acquire and release.
 ///
 /// A server that lacks a script refuses its digest, and the command is sent again a round trip later. That is too late for a
 /// command in `ScriptMode.loaded`. The rule: *such a command carries its source the first time on a connection, and the first time after
@@ -12,13 +12,21 @@ struct ScriptCache {
 
     /// Returns the command as it is to be sent to these nodes, by source or by digest.
     mutating func prepare(_ command: Command, for targets: NodeSet) -> Command {
-        guard command.scriptMode == .loaded else { return command }
-        let script = command.mode.hasSharedHolders ? Script.acquireShared : Script.acquire
+        guard command.scriptMode == .loaded, let script = Self.script(of: command) else { return command }
         let loaded = nodes[script.digest, default: NodeSet()]
         nodes[script.digest] = loaded.union(targets)
         var command = command
         command.scriptMode = targets.subtracting(loaded).isEmpty ? .digest : .source
         return command
+    }
+
+    private static func script(of command: Command) -> Script? {
+        switch command.verb {
+        case .acquire: command.mode.hasSharedHolders ? .acquireShared : .acquire
+        case .release(.nothing): command.mode.hasSharedHolders ? .releaseShared : .release
+        case .release(.lock): .leave
+        default: nil
+        }
     }
 
     mutating func observe(_ event: LinkEvent, of node: Int) {

@@ -50,7 +50,7 @@ struct VetoTests {
             if absence == .quarantined { script[server: 2].record = nil }
             script.connected(2)
             if absence == .unreachable || absence == .redialled { script.disconnect(2) }
-            if absence == .redialled { script.advance(by: Limits.firstReconnectDelay) }
+            if absence == .redialled { script.advance(by: ReconnectBackoff.firstDelay) }
             let lock = attempt(script, workload: workload)
             if absence == .failing { script.refuseAll { _ in .failed(.other, "OOM") } }
             if absence == .silent { script.advance(by: script.policy.nodeTimeout) }

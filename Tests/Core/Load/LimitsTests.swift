@@ -31,10 +31,10 @@ struct LimitsTests {
     func owedReleases() {
         play(nodes: 1) { script in
             script.disconnect(0)
-            script.fill(0, with: .verb(.release()), times: Limits.owedReleasesPerNode + 1)
+            script.fill(0, with: .verb(.release()), times: Outbox.capacity + 1)
             script.awaitDial(0)
             script.connected(0)
-            #expect(script.sent(0).count == Limits.owedReleasesPerNode)
+            #expect(script.sent(0).count == Outbox.capacity)
             #expect(script.sent(0).first?.ownerID == OwnerID(number: 1), "number 0 is left to its TTL")
         }
     }
@@ -42,7 +42,7 @@ struct LimitsTests {
     @Test("An unconfirmed release that is dropped at the end of its connection is reported")
     func droppedWithConnection() {
         play(nodes: 1) { script in
-            script.fill(0, with: .verb(.release()), times: Limits.owedReleasesPerNode + 1)
+            script.fill(0, with: .verb(.release()), times: Outbox.capacity + 1)
             script.disconnect(0)
             let dropped = script.reports.count { if case .releaseDropped(node: 0) = $0 { true } else { false } }
             #expect(dropped == 1)
@@ -54,7 +54,7 @@ struct LimitsTests {
         play(nodes: 1) { script in
             let lock = script.hold()
             script.disconnect(0)
-            script.fill(0, with: .verb(.release()), times: Limits.owedReleasesPerNode - capacity)
+            script.fill(0, with: .verb(.release()), times: Outbox.capacity - capacity)
             script.release(lock)
             let dropped = script.reports.count { if case .releaseDropped(0) = $0 { true } else { false } }
             #expect(dropped == 1 - capacity)
@@ -95,9 +95,11 @@ struct LimitsTests {
 
     @Test("The pause before a reconnect is drawn from the upper half of its range, with both ends")
     func reconnectRange() {
-        let half = Limits.lastReconnectDelay / 2
-        let pauses = [0, half.count, half.count + 1].map { Limits.reconnectDelay(after: 100, random: UInt64($0)) }
-        #expect(pauses == [half, Limits.lastReconnectDelay, half])
+        let half = ReconnectBackoff.longestDelay / 2
+        var backoff = ReconnectBackoff()
+        for _ in 1...100 { _ = backoff.nextDelay(random: 0) }
+        let pauses = [0, half.count, half.count + 1].map { backoff.nextDelay(random: UInt64($0)) }
+        #expect(pauses == [half, ReconnectBackoff.longestDelay, half])
     }
 
     @Test("A counter is near the timestamp limit only if it could confirm a counter above that limit")
@@ -110,8 +112,8 @@ struct LimitsTests {
     func documentedLimits() {
         #expect(Limits.nodes == 15)
         #expect(Limits.resourceBytes == 1_024)
-        #expect(Limits.firstReconnectDelay == .milliseconds(10))
-        #expect(Limits.lastReconnectDelay == .seconds(1))
+        #expect(ReconnectBackoff.firstDelay == .milliseconds(10))
+        #expect(ReconnectBackoff.longestDelay == .seconds(1))
     }
 
     @Test("The node timeout is multiplied by the round trips that the slowest store needs")

@@ -471,9 +471,9 @@ struct LoadTests {
             let receivedUntil = script.now + script.policy.nodeTimeout
             script.pause(for: .seconds(60))
             script.handle(.timer(receivedUntil: receivedUntil - Nanoseconds(1)))
-            #expect(script.engine.nodes.isResponsive(0))
+            #expect(script.isResponsive(0))
             script.handle(.timer(receivedUntil: receivedUntil))
-            #expect(!script.engine.nodes.isResponsive(0) && script.isUp(0))
+            #expect(!script.isResponsive(0) && script.isUp(0))
         }
     }
 

@@ -16,7 +16,7 @@ struct ListenerTests {
             script.dropSubscriber(0)
             script.acquire("b", wait: .seconds(60))
             for _ in 1...3 { script.refuseAll() }
-            script.advance(by: Limits.firstReconnectDelay)
+            script.advance(by: ReconnectBackoff.firstDelay)
             script.listening(0)
             #expect(script.unanswered(0).filter(\.isAcquire).count == 2, "each waiter asks again once it is subscribed")
         }

@@ -57,18 +57,6 @@ struct RecentWriteTests {
         }
     }
 
-    @Test("Releases are limited in number and in age")
-    func limits() {
-        func kept(of count: Int, apart: Nanoseconds) -> Int {
-            var releases = RecentWrites()
-            let release = PendingCommand.Content(Command(.verb(.release()), key: [1], ownerID: .anonymous))
-            for index in 0..<Int64(count) { releases.add(release, at: Instant(nanoseconds: 0) + apart * index) }
-            return Array(AnyIterator { releases.takeOldest() }).count
-        }
-        #expect(kept(of: Limits.recentWrites + 1, apart: .zero) == Limits.recentWrites)
-        #expect(kept(of: 5, apart: Limits.recentWriteAge) == 2)
-    }
-
     @Test("The outcome of a run reaches the new server, before the release")
     func outcome() {
         play { script, lock in
@@ -83,7 +71,7 @@ struct RecentWriteTests {
             script.run(for: .seconds(2))
             let repeated = script.sent(0).dropFirst(before).filter { $0.isRelease || $0.operation == write.operation }
             #expect(repeated.map(\.isRelease) == [false, true])
-            #expect(repeated.last?.scriptMode == .source)
+            #expect(repeated.last?.scriptMode == .loaded)
         }
     }
 
@@ -93,7 +81,7 @@ struct RecentWriteTests {
             let value = VersionedValue(version: 3, text: "failed")
             let write = Command(.write(value, milliseconds: nil), key: [1], ownerID: .anonymous)
             _ = script.adminRequest(.send([write]))
-            script.run(for: Limits.recentWriteAge + .seconds(1))
+            script.run(for: Outbox.longestReplicationLag + .seconds(1))
             script[server: 0] = Script.Server(name: "replica")
             script.run(for: .seconds(2))
             #expect(script.sent(0).count { $0.operation == write.operation } == 1)

@@ -29,9 +29,9 @@ struct ReleaseRetryTests {
         play(nodes: 1) { script in
             script.release(script.hold())
             script.reply(0, error)
-            for delay in Limits.releaseRetryDelays {
+            for delay in Outbox.retryDelays {
                 script.advance(by: delay)
-                #expect(script.unanswered(0).map(\.scriptMode) == [.digest])
+                #expect(script.unanswered(0).map(\.scriptMode) == [.loaded])
                 script.reply(0, .failed(.unknownScript, "NOSCRIPT"))
                 #expect(script.unanswered(0).map(\.scriptMode) == [.source])
                 script.reply(0, error)
@@ -70,11 +70,19 @@ struct ReleaseRetryTests {
         }
     }
 
-    @Test("Releases beyond the limit are not repeated")
+    @Test("A full outbox drops answered writes first, then retries, and keeps the releases without an answer")
     func limit() {
-        var retries = ReleaseRetries()
-        let release = PendingCommand.Content(Command(.verb(.release()), key: [1], ownerID: OwnerID(number: 1)))
-        for _ in 0...Limits.releaseRetries { retries.record(error, to: release, at: Instant(nanoseconds: 0)) }
-        #expect(retries.count == Limits.releaseRetries)
+        let context = Context(now: Instant(nanoseconds: 0), policy: Policy(nodes: 1))
+        let release = Outbox.Write(Command(.verb(.release()), key: [1], ownerID: OwnerID(number: 1)))
+        func kept(beside unanswered: Int) -> [Int] {
+            var outbox = Outbox()
+            for _ in 0..<unanswered { _ = outbox.keepUnanswered(PendingCommand(release, at: context)) }
+            for _ in 1...2 { _ = outbox.keep(release, answeredBy: error, at: context) }
+            return [
+                outbox.takeUnanswered(at: context.now), outbox.takeRetries(at: .distantFuture), outbox.takeAnswered(),
+            ].map(\.count)
+        }
+        #expect(kept(beside: Outbox.capacity - 3) == [Outbox.capacity - 3, 2, 1])
+        #expect(kept(beside: Outbox.capacity - 1) == [Outbox.capacity - 1, 1, 0])
     }
 }

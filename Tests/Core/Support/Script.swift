@@ -245,6 +245,7 @@ extension Script {
 extension Script {
     func connection(_ node: Int) -> ConnectionID? { nodes[node].connection }
     func isUp(_ node: Int) -> Bool { nodes[node].isUp }
+    func isResponsive(_ node: Int) -> Bool { engine.nodes.responsive(at: context).contains(node) }
     func dials(_ node: Int) -> Int { nodes[node].dials }
     func sent(_ node: Int) -> [Command] { nodes[node].sent }
     func unanswered(_ node: Int) -> [Command] { nodes[node].unanswered.filter { !isAutomatic($0) } }

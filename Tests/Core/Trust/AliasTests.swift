@@ -257,9 +257,9 @@ struct AliasTests {
             script.advance(by: .seconds(10))
             Self.reconnect(script, 1, Self.server("c"))
             script.advance(by: Self.recovery - .seconds(1))
-            #expect(!script.engine.nodes.isResponsive(2))
+            #expect(!script.isResponsive(2))
             script.advance(by: .seconds(2))
-            #expect(script.engine.nodes.isResponsive(2))
+            #expect(script.isResponsive(2))
         }
     }
 

@@ -117,7 +117,7 @@ final class NodeTrustTests {
     @Test("Neither grants nor releases count on a second address of the same server")
     func alias() {
         trust.alias = Alias(first: 0, until: .distantFuture)
-        #expect(grantsCountFrom == .distantFuture)
+        #expect(vote(for: .granted, to: .acquire(milliseconds: 1)) == .failed(.sameServer(as: 0)))
         #expect(vote(for: .missing, to: .release()) == .failed(.sameServer(as: 0)))
     }
 

@@ -7,25 +7,12 @@
 // The vote moves to another name only when the recovery time has passed since the first name was last seen to be this
 // server. By then no tally and no lease counts what the server granted under the first name.
 
-extension [NodeSession] {
-    /// Records which server a node is, after the handshake and before the node is asked anything.
-    mutating func identify(_ node: Int, as name: String?, into batch: inout Batch) {
-        guard let name else { return }
-        self[node].trust.names.recordConnection(
-            to: name, at: batch.now, remembering: batch.context.policy.times.recovery)
-        resolveAlias(of: node, into: &batch)
-        updateAliases(at: batch.now)
-    }
-
-    /// Starts the time after which another name may get the vote of a node whose connection has ended.
-    mutating func startHandover(of node: Int, at context: borrowing Context) {
-        self[node].trust.names.recordDisconnection(at: context.now, remembering: context.policy.times.recovery)
-        updateAliases(at: context.now)
-    }
-
-    /// Checks again whether the server has its vote under another name.
+extension [Node] {
+    /// Decides whether the node's server has its vote under another name. Call it when the node has connected, before it is asked for a
+    /// vote; when its connection has ended; and when its alias runs out.
     mutating func resolveAlias(of node: Int, into batch: inout Batch) {
         let now = batch.now
+        defer { for other in indices { updateAlias(other, at: now) } }
         let known = self[node].trust.alias?.first
         if let known, isShared(node, with: known, at: now) { return }
         self[node].trust.alias = nil
@@ -34,16 +21,11 @@ extension [NodeSession] {
         }
         guard let first else { return }
         self[node].trust.alias = Alias(first: first, until: .distantFuture)
-        updateAlias(node, at: now)
         if first != known { batch.report(.sameServer(node: node, as: first)) }
     }
 
     private func isShared(_ node: Int, with other: Int, at now: Instant) -> Bool {
         self[node].trust.names.shared(with: self[other].trust.names, at: now) != nil
-    }
-
-    private mutating func updateAliases(at now: Instant) {
-        for node in indices { updateAlias(node, at: now) }
     }
 
     private mutating func updateAlias(_ node: Int, at now: Instant) {

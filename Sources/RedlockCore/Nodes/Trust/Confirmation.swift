@@ -12,8 +12,6 @@
 /// the old primary's votes, and the new primary is quarantined until 3.1 s at least. An attempt that begins at 2 s and waits for a slow answer
 /// cannot count the old primary after 3 s.
 struct Confirmation: Sendable {
-    /// The dial that is under way.
-    private(set) var dial: (connection: ConnectionID, since: Instant, deadline: Instant)?
     /// The start of the last dial that reached the server, and of the last one that ended in any way.
     private(set) var reachedAt = Instant.distantPast
     private var triedAt = Instant.distantPast
@@ -41,7 +39,6 @@ struct Confirmation: Sendable {
     /// - Parameter waitingSince: When the oldest unanswered command was sent. A server that hangs brings no new evidence, and may be
     ///   replaced without a reset. The node timeout has no part in this, so that no setting delays a holder.
     func due(waitingSince: Instant, policy: Policy) -> Instant {
-        guard dial == nil else { return .distantFuture }
         let withoutEvidence = max(reachedAt + policy.times.reaction / 2, triedAt + policy.dialPause)
         guard hasEvidence else { return withoutEvidence }
         return min(triedAt + Limits.dialIntervalWithEvidence, max(waitingSince + policy.dialPause, withoutEvidence))
@@ -49,21 +46,11 @@ struct Confirmation: Sendable {
 
     /// When to dial, so that one dial that begins at this instant or later reaches the server.
     func due(from instant: Instant, policy: Policy) -> Instant {
-        dial == nil && reachedAt < instant ? max(instant, triedAt + policy.dialPause) : .distantFuture
+        reachedAt < instant ? max(instant, triedAt + policy.dialPause) : .distantFuture
     }
 
-    var timeout: Instant { dial?.deadline ?? .distantFuture }
-
-    mutating func beginDial(_ connection: ConnectionID, at now: Instant, timeout: Nanoseconds) {
-        dial = (connection, now, now + timeout)
-    }
-
-    /// Returns when the dial began; nil if none was under way.
-    mutating func endDial() -> Instant? {
-        guard let start = dial.take()?.since else { return nil }
-        triedAt = start
-        return start
-    }
+    /// Notes that a dial which began at this instant has ended, in any way.
+    mutating func recordDial(at start: Instant) { triedAt = start }
 
     /// Notes that the node's address led to this server at that instant.
     mutating func confirm(at instant: Instant) {

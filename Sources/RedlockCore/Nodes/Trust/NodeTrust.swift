@@ -32,10 +32,10 @@ struct NodeTrust: Sendable {
         confirmation.covers(instant, policy: policy) || !needsConfirmation(policy)
     }
 
-    /// When a quarantine, an alias or a confirmation runs out.
-    func deadline(_ policy: Policy) -> Instant {
-        min(confirmation.timeout, min(alias?.until ?? .distantFuture, quarantineEnd ?? .distantFuture))
-    }
+    var aliasEnd: Instant { alias?.until ?? .distantFuture }
+
+    /// When a quarantine or an alias runs out.
+    var deadline: Instant { min(aliasEnd, quarantineEnd ?? .distantFuture) }
 
     /// Returns true once for each quarantine.
     mutating func endQuarantineIfOver(at now: Instant) -> Bool {
@@ -56,27 +56,26 @@ struct NodeTrust: Sendable {
 
     /// The end of its quarantine, or the past. A quarantine has no end while the node refuses writes.
     func grantsCountFrom(for workload: Workload, at context: borrowing Context) -> Instant {
-        guard alias == nil else { return .distantFuture }
         guard let quarantine = quarantine(for: workload, at: context.now, policy: context.policy) else {
             return .distantPast
         }
         return memory.writeError == nil ? quarantine.until : .distantFuture
     }
 
-    /// Why the node's grant of this command would not count, so that it is not sent; nil if it would. Inlined, because a call would copy
-    /// this value.
+    /// Why the node's grant of this command would not count, so that it is not sent; nil if it would.
     ///
     /// A node that has lost its data gets no repair during the quarantine: the next renewal would count that key, although the node may
     /// have forgotten its grant to another client.
-    func reasonNotToCount(_ content: PendingCommand.Content, sentAt: Instant, at now: Instant, policy: Policy) -> Vote
+    func reasonNotToCount(_ content: PendingCommand.Content, sentAt: Instant, at context: borrowing Context) -> Vote
         .Failure?
     {
+        let policy = context.policy
         if let alias { return .sameServer(as: alias.first) }
         let hasLostData = sentAt < memory.loss.quarantineEnd(for: content.workload, policy: policy)
         guard content.command.isAcquire || content.isOptionalRepair && hasLostData,
             let quarantine = quarantine(for: content.workload, at: sentAt, policy: policy)
         else { return nil }
-        return memory.writeError.map { .errorReply($0) } ?? .quarantined(quarantine, at: now)
+        return memory.writeError.map { .errorReply($0) } ?? .quarantined(quarantine, at: context.now)
     }
 
     /// What an answer counts as. A grant does not count if it was requested before the quarantine ended. Every node is believed
@@ -91,7 +90,7 @@ struct NodeTrust: Sendable {
         if case .verb(.release) = operation { return alias.map { .failed(.sameServer(as: $0.first)) } ?? vote }
         // The quarantine has not begun while the node refuses its record. The next probe begins it.
         if let error = memory.writeError, content.command.isAcquire, vote.isOurs { return .failed(.errorReply(error)) }
-        guard let failure = reasonNotToCount(content, sentAt: sentAt, at: context.now, policy: context.policy),
+        guard let failure = reasonNotToCount(content, sentAt: sentAt, at: context),
             vote.isOurs
         else {
             return vote

@@ -90,13 +90,13 @@ struct ConnectionTests {
             script.connected(0)
             script.acquire()
             script.reply(0, .refused())
-            script.advance(by: Limits.lastReconnectDelay - Nanoseconds(1))
+            script.advance(by: ReconnectBackoff.longestDelay - Nanoseconds(1))
             script.disconnect(0)
             let long = try #require(retryDelay(script))
             #expect(long >= .milliseconds(500))
             script.advance(by: .seconds(1))
             script.connected(0)
-            script.advance(by: Limits.lastReconnectDelay)
+            script.advance(by: ReconnectBackoff.longestDelay)
             script.disconnect(0)
             let short = try #require(retryDelay(script))
             #expect(short <= .milliseconds(10))
@@ -145,7 +145,7 @@ struct ConnectionTests {
             script.disconnect(0)
             script.advance(by: .milliseconds(10))
             script.handle(.connected(node: 0, old, .server(NodeFacts())))
-            #expect(!script.engine.nodes.isResponsive(0))
+            #expect(!script.isResponsive(0))
             script.connected(0)
             let lock = script.acquire()
             script.handle(.answers(node: 0, old, [.granted]))
@@ -412,7 +412,7 @@ struct QueuedCommandTests {
     func redial() {
         play { script in
             script.disconnect(2)
-            script.advance(by: Limits.firstReconnectDelay)
+            script.advance(by: ReconnectBackoff.firstDelay)
             let lock = script.acquire(attempts: 1)
             script.reply(0, .granted)
             script.refuse(1)
@@ -434,7 +434,7 @@ struct QueuedCommandTests {
         }
     }
 
-    @Test("A waiting acquire is not sent if the attempt has failed meanwhile")
+    @Test("A waiting acquire is neither sent nor released if the attempt has failed meanwhile")
     func decidedAttempt() {
         play(nodes: 3, connected: false) { script in
             script.connected(0)
@@ -442,7 +442,7 @@ struct QueuedCommandTests {
             script.acquire(attempts: 1)
             script.reply(0...1, .refused())
             script.connected(2)
-            #expect(script.operations(2) == [.verb(.release())])
+            #expect(script.operations(2) == [])
         }
     }
 
@@ -800,20 +800,6 @@ struct OwedReleaseTests {
         }
     }
 
-    @Test("A new release resets the retry limit for a node's undelivered releases", arguments: [false, true])
-    func newTries(getsRelease: Bool) {
-        play(nodes: 1, stores: [.mariaDB]) { script in
-            let (first, second) = (script.acquire("a"), script.acquire("b"))
-            script.serve(0)
-            script.disconnect(0)
-            script.release(first)
-            while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
-            script.connected(0)
-            if getsRelease { script.release(second) }
-            script.disconnect(0)
-            #expect(script.engine.nodes.awaitsReleases(script.engine.policy) == getsRelease)
-        }
-    }
 }
 
 // MARK: - Scripts that a node does not know

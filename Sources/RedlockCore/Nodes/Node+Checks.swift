@@ -1,0 +1,234 @@
+// What the client asks a connected node on its own behalf: its time (``ClockWatch``), its identity and record (a *probe*, for
+// ``NodeMemory``), and whether a new connection reaches the same server (``Confirmation``).
+//
+// The rule: *a check that is due goes out before the next vote, so its answer is known first. Without votes, the timer sends the checks,
+// but only while something depends on the server.*
+
+extension Node {
+    /// Checks and repeated releases would only add to the load of a node that is behind.
+    var hasRoomForUpkeep: Bool { !connection.inFlight.isStalled && waitingCount < Limits.commandsPerNode }
+
+    private func isWatched(isHolding: Bool) -> Bool {
+        isHolding || connection.inFlight.isStalled || !queued.isEmpty || outbox.unreplicatedUntil != nil
+    }
+
+    func checkDeadline(isHolding: Bool, policy: Policy) -> Instant {
+        let timeout = min(
+            connection.confirmationDial?.deadline ?? .distantFuture, outbox.unreplicatedUntil ?? .distantFuture)
+        guard isWatched(isHolding: isHolding) else { return timeout }
+        let next = min(confirmationDeadline(policy), probeDeadline(policy))
+        return min(min(timeout, next), isHolding ? sampleDeadline(policy) : .distantFuture)
+    }
+
+    mutating func sendDueChecks(isHolding: Bool, into batch: inout Batch) {
+        if let end = outbox.unreplicatedUntil, end <= batch.now { outbox.unreplicatedUntil = nil }
+        guard isWatched(isHolding: isHolding) else { return }
+        confirmIfDue(&batch)
+        if isHolding, sampleDeadline(batch.policy) <= batch.now { sampleClock(&batch) }
+        probeIfDue(into: &batch)
+    }
+
+    mutating func sendChecks(before vote: PendingCommand.Content, into batch: inout Batch) {
+        if sampleDeadline(batch.policy) <= batch.now { sampleClock(&batch) }
+        // A renewal that finds its key gone must know why, so it needs a more recent probe.
+        probeIfDue(maximumAge: vote.command.isExtension ? Limits.probeIntervalOfRenewals : .forever, into: &batch)
+        confirmIfDue(&batch)
+    }
+
+    /// Takes the handshake of a new connection. The releases in the outbox go out before any command that may set a key.
+    mutating func sendOpeningCommands(after facts: NodeFacts, askedAt: Instant, into batch: inout Batch) {
+        let lastChange = trust.memory.changeSeenAt
+        let recordChange = observe(facts, isHandshake: true, askedAt: askedAt, into: &batch)
+        trust.confirmation.confirm(at: askedAt)
+        if let name = facts.name {
+            trust.names.recordConnection(to: name, at: batch.now, remembering: batch.policy.times.recovery)
+        }
+        if batch.policy.watchesClocks { sampleClock(&batch) }
+        if let recordChange { writeRecord(recordChange, into: &batch) }
+        resend(outbox.takeUnanswered(at: batch.now), into: &batch)
+        handleDataLoss(since: lastChange, into: &batch)
+    }
+
+    /// Takes the answer if it is to a check, and returns whether it is.
+    mutating func handleCheck(_ sent: PendingCommand, answer: Answer, into batch: inout Batch) -> Bool {
+        switch sent.command.operation {
+        case .ask(.clock):
+            if let gain = trust.compareClock(answer, sentAt: sent.sentAt, into: &batch) {
+                batch.post(.keysShortened(by: gain), of: index)
+            }
+        case .ask(.identity): handleProbe(answer, sentAt: sent.sentAt, into: &batch)
+        case .replaceRecord where sent.purpose == .none:
+            if case .failed(let error) = answer {
+                trust.recordWriteError(error.text, isDenied: error.kind == .denied, into: &batch)
+            }
+        default: return false
+        }
+        return true
+    }
+
+    private mutating func send(_ command: Command, into batch: inout Batch) {
+        send(PendingCommand.Content(command), into: &batch)
+    }
+}
+
+// MARK: - Clock samples
+
+extension Node {
+    private func sampleDeadline(_ policy: Policy) -> Instant {
+        policy.watchesClocks && hasRoomForUpkeep ? trust.clock.due : .distantFuture
+    }
+
+    /// The order in wait queues needs the clock even if it is not watched.
+    mutating func sampleClockForOrder(_ batch: inout Batch) {
+        if trust.clock.due <= batch.now, waitingCount < limit.size { sampleClock(&batch) }
+    }
+
+    private mutating func sampleClock(_ batch: inout Batch) {
+        trust.clock.recordSampleSent(at: batch.now)
+        send(Command(asking: .clock), into: &batch)
+    }
+}
+
+// MARK: - Probes
+
+extension Node {
+    private func probeDeadline(_ policy: Policy, maximumAge: Nanoseconds = .forever) -> Instant {
+        policy.quarantines && hasRoomForUpkeep
+            ? connection.probedAt + min(policy.probeInterval, maximumAge) : .distantFuture
+    }
+
+    mutating func probeIfDue(maximumAge: Nanoseconds = .forever, into batch: inout Batch) {
+        guard probeDeadline(batch.policy, maximumAge: maximumAge) <= batch.now else { return }
+        connection.probedAt = batch.now
+        send(Command(asking: .identity), into: &batch)
+    }
+
+    /// Makes the next probe due now.
+    mutating func hurryProbe(at context: borrowing Context) {
+        connection.probedAt = context.now - context.policy.probeInterval
+    }
+
+    /// The connection ends if the server gives no locks, or if a proxy has led it to another server.
+    private mutating func handleProbe(_ answer: Answer, sentAt: Instant, into batch: inout Batch) {
+        guard case .identity(let handshake) = answer else { return trust.confirmation.dropEvidence() }
+        switch handshake.primary {
+        case .failure(let error):
+            disconnect(reason: error.text, kind: .turnedAway, into: &batch)
+        case .success(let facts) where facts.name != trust.memory.seen?.name:
+            disconnect(reason: "another server answers on this connection", kind: .turnedAway, into: &batch)
+        case .success(let facts):
+            outbox.forgetOldWrites(at: sentAt)
+            let lastChange = trust.memory.changeSeenAt
+            let recordChange = observe(facts, isHandshake: false, askedAt: sentAt, into: &batch)
+            if !trust.needsConfirmation(batch.policy) { trust.confirmation.confirm(at: sentAt) }
+            // If the write has failed, the next regular probe tries again.
+            let wasReadBack = exchange(&connection.isReadingBack, with: false)
+            if let recordChange, !wasReadBack { writeRecord(recordChange, into: &batch) }
+            handleDataLoss(since: lastChange, into: &batch)
+            forgetFailedConfirmations(at: batch.context)
+        }
+    }
+
+    private mutating func observe(_ facts: NodeFacts, isHandshake: Bool, askedAt: Instant, into batch: inout Batch)
+        -> Command?
+    {
+        let recordChange = trust.observe(facts, isHandshake: isHandshake, askedAt: askedAt, into: &batch)
+        if trust.confirmation.hasEvidence { outbox.unreplicatedUntil = nil }
+        return recordChange
+    }
+
+    /// Writes the record and reads it back, because another client may have been first.
+    private mutating func writeRecord(_ change: Command, into batch: inout Batch) {
+        connection.isReadingBack = true
+        send(change, into: &batch)
+        send(Command(asking: .identity), into: &batch)
+    }
+
+    /// Acts on a loss of data, if a handshake or a probe has just shown one. Releases go first, because their keys may block reclaims.
+    private mutating func handleDataLoss(since lastChange: Instant, into batch: inout Batch) {
+        guard batch.policy.quarantines, lastChange < trust.memory.changeSeenAt else { return }
+        resend(outbox.takeAnswered(), into: &batch)
+        batch.post(.keysShortened(by: .forever), of: index)
+    }
+}
+
+// MARK: - Confirmations
+
+extension Node {
+    /// From when a new connection that answers shows that the open one is dead, as it is after a NAT has dropped it.
+    private func replaceableFrom(_ policy: Policy) -> Instant {
+        guard connection.inFlight.isStalled else { return .distantFuture }
+        return connection.inFlight.replaceableFrom(
+            openedAt: connection.openedAt, silence: policy.silenceBeforeReplacement(of: index))
+    }
+
+    private func confirmationDeadline(_ policy: Policy) -> Instant {
+        guard connection.confirmationDial == nil else { return .distantFuture }
+        let forReplacement = trust.confirmation.due(from: replaceableFrom(policy), policy: policy)
+        guard trust.needsConfirmation(policy) else { return forReplacement }
+        return min(
+            forReplacement, trust.confirmation.due(waitingSince: connection.inFlight.waitingSince, policy: policy))
+    }
+
+    private mutating func confirmIfDue(_ batch: inout Batch) {
+        let policy = batch.policy
+        guard confirmationDeadline(policy) <= batch.now else { return }
+        // On a busy server, the handshake waits in the same queue as the commands.
+        let timeout = max(policy.dialTimeout(of: index), min(connection.inFlight.lastDelay, policy.patience) * 2)
+        let dial = newDial(at: batch.now, timeout: timeout)
+        connection.confirmationDial = dial
+        batch.directives.append(.beginConfirmation(node: index, dial.id))
+    }
+
+    /// Returns when the confirmation began; nil if none was under way.
+    @discardableResult
+    mutating func endConfirmation(_ batch: inout Batch) -> Instant? {
+        guard let dial = connection.confirmationDial.take() else { return nil }
+        trust.confirmation.recordDial(at: dial.startedAt)
+        batch.directives.append(.endConfirmation(node: index))
+        return dial.startedAt
+    }
+
+    mutating func finishConfirmation(with handshake: Handshake, into batch: inout Batch) {
+        switch handshake.primary {
+        case .success(let facts): confirm(by: facts, into: &batch)
+        case .failure(let error): failConfirmation(reason: error.text, into: &batch)
+        }
+    }
+
+    private mutating func confirm(by facts: NodeFacts, into batch: inout Batch) {
+        guard let start = endConfirmation(&batch), let seen = trust.memory.seen else { return }
+        // A dial to PostgreSQL reads no record, so only the name tells a copy from the original.
+        let isSameProcess = facts.name == nil || seen.name == nil || facts.name == seen.name
+        guard isSameProcess, trust.memory.isUnchanged(facts) else {
+            // If the address ever leads back to the old server, that must not look as if it had seen all locks.
+            let isDeposed = facts.incarnation != seen.incarnation
+            if isDeposed { send(Command(record: NodeRecord.deposed.description, insteadOf: seen.record), into: &batch) }
+            let reason = "its address leads to another server or other data now"
+            return disconnect(reason: reason, kind: .unreachable, discardUnsent: !isDeposed, into: &batch)
+        }
+        guard start < replaceableFrom(batch.policy) else {
+            return disconnect(reason: "it answers only on a new connection", kind: .unreachable, into: &batch)
+        }
+        trust.confirmation.confirm(at: start + facts.lookupTime)
+        forgetFailedConfirmations(at: batch.context)
+    }
+
+    /// The open connection stays, because it carries releases. The queued commands fail, unless the answer to a probe can confirm the
+    /// server, or the server is so slow that the next dial may well succeed.
+    mutating func failConfirmation(reason: String, isDenied: Bool = false, into batch: inout Batch) {
+        endConfirmation(&batch)
+        let isSlow = connection.inFlight.isStalled || connection.inFlight.lastDelay > batch.policy.nodeTimeout
+        guard !queued.isEmpty, !isSlow else { return }
+        guard !trust.confirmation.hasEvidence else { return hurryProbe(at: batch.context) }
+        connection.unconfirmedSince = connection.unconfirmedSince ?? batch.now
+        if isDenied { connectionDenial.recordDenial(at: batch.now) }
+        fail(queued.removeAll(), with: .unreachable("a new connection fails: \(reason)"), into: &batch)
+    }
+
+    private mutating func forgetFailedConfirmations(at context: borrowing Context) {
+        guard trust.isConfirmed(at: context.now, policy: context.policy) else { return }
+        connection.unconfirmedSince = nil
+        connectionDenial.forget()
+    }
+}
