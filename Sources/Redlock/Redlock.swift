@@ -108,7 +108,7 @@ public final class Redlock: Sendable {
     ) throws(RedlockError) {
         try configuration.checkRanges()
         var settings = configuration.settings
-        if case .manual = time { settings.shutdownGrace = .zero }
+        if case .manual = time { settings.awaitsOutboxes = false }
         let stores = stores ?? nodes.map { _ in .memory }
         let policy = Policy(settings, stores: stores, lists: lists)
         self.lists = lists
@@ -342,8 +342,9 @@ extension Redlock {
     /// stopped, however long that takes. A lease from ``acquire(_:_:ttl:waitingUpTo:autoRenew:)`` is not renewed any more: release it,
     /// or the function waits until it expires.
     ///
-    /// The function returns when all leases have ended, and the nodes have confirmed the releases or about 3 s have passed. The
-    /// success of a run, or a minimum hold, that the nodes do not confirm can add one TTL, and a failover 3 s. Called by a body, it only begins the shutdown.
+    /// The function returns when all leases have ended, and the nodes have confirmed the releases or 3 s have passed. A release that
+    /// must be sent again can add 5 s (on SQL servers 13 s). The success of a run, or a minimum hold, that the nodes do not confirm can add
+    /// one TTL. Called by a body, it only begins the shutdown.
     ///
     /// If nobody calls it, the same happens in the background when the instance and its leases no longer exist.
     public func shutdown() async {

@@ -29,6 +29,8 @@ package final class Policy: Sendable {
     package let silenceTimeout: Nanoseconds
     /// The longest ``Capabilities/shortestDialTimeout`` of the stores.
     package let slowDialAllowance: Nanoseconds
+    /// For how long after the last request a shutdown may wait for writes: one dial and one late answer, 5 s by default.
+    let shutdownGrace: Nanoseconds
 
     // MARK: Nodes that lose data
 
@@ -53,7 +55,7 @@ package final class Policy: Sendable {
     var fallbackDelay: Nanoseconds { settings.fallbackDelay }
     var lossMargin: Nanoseconds? { settings.lossMargin }
     var inFlightLimit: ClosedRange<Int> { settings.inFlightLimit }
-    var shutdownGrace: Nanoseconds { settings.shutdownGrace }
+    var awaitsOutboxes: Bool { settings.awaitsOutboxes }
 
     /// - Parameter lists: See ``Quorum/init(nodes:lists:)``.
     package init(_ settings: Settings = .standard, stores: [Capabilities], lists: [NodeSet] = []) {
@@ -74,6 +76,7 @@ package final class Policy: Sendable {
         // Closing a connection must not cut a reclaim short.
         silenceTimeout = max(settings.nodeTimeout * 10, QuarantineTimes.standard.shortest)
         slowDialAllowance = stores.map(\.shortestDialTimeout).reduce(.zero, max)
+        shutdownGrace = max(settings.connectTimeout, slowDialAllowance) + patience
 
         // Safety needs these to be shorter than the quarantine, so they are fractions of it, and no other setting has a part in them.
         let reaction = settings.quarantineTimes.reaction

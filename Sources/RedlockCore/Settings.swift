@@ -25,6 +25,6 @@ package struct Settings: Sendable {
     package var lossMargin: Nanoseconds?
     /// The initial and the greatest ``InFlightLimit`` of a node, in commands. Only tests and the simulator change it.
     package var inFlightLimit = Limits.inFlightLimit
-    /// For how long after the last request a shutdown may wait for the ``Outbox`` of a node. It is zero if a test's clock stands still.
-    package var shutdownGrace = Nanoseconds.seconds(5)
+    /// Whether a shutdown waits for the ``Outbox`` of a node. It must not if a test's clock stands still.
+    package var awaitsOutboxes = true
 }

@@ -11,7 +11,7 @@ package struct BatchScript {
         /// The TTL of extensions; nil for releases.
         let milliseconds: Int64?
 
-        /// Nil if the command is never part of a batch script. A command that is sent again is not, because its batch script may have failed.
+        /// Nil if the command is never part of a batch script. A command that is sent again with its source is not, because its batch script may have failed.
         package init?(_ command: borrowing Command) {
             guard case .digest = command.scriptMode, case .exclusive = command.mode else { return nil }
             switch command.verb {

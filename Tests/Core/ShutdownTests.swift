@@ -263,7 +263,7 @@ struct ShutdownTests {
     }
 
     @Test(
-        "A shutdown waits for a late release only on an unpipelined link, and for 5 s at most",
+        "A shutdown waits for a late release only on an unpipelined link, and for one dial and the patience at most",
         arguments: [false, true], [false, true])
     func lateRelease(isPipelined: Bool, answers: Bool) {
         play(nodes: 1, stores: [isPipelined ? .redis : .mariaDB]) { script in
@@ -276,7 +276,7 @@ struct ShutdownTests {
             while script.dials(0) == 1 { script.advance(to: script.nextDeadline) }
             script.connected(0)
             #expect(script.unanswered(0).map(\.isRelease) == [true] && !script.isClosed)
-            if answers { script.reply(0, .released) } else { script.advance(by: Policy(nodes: 1).silenceTimeout) }
+            if answers { script.reply(0, .released) } else { script.advance(by: script.policy.shutdownGrace) }
             #expect(script.isClosed)
         }
     }
@@ -288,7 +288,7 @@ struct ShutdownTests {
             script.advance(by: .milliseconds(500))
             script.disconnect(0)
             script.shutdown()
-            let end = script.now + .seconds(5)
+            let end = script.now + script.policy.shutdownGrace
             while !script.isClosed, script.now < end {
                 script.advance(to: script.nextDeadline)
                 for node in 0..<2 where script.connection(node) != nil && !script.isUp(node) { script.connected(node) }
@@ -333,7 +333,7 @@ struct ShutdownTests {
             script.advance(by: script.policy.nodeTimeout)
             script.shutdown()
             script.advance(by: script.policy.nodeTimeout)
-            #expect(script.sent(0).filter(\.isRelease).map(\.scriptMode) == [.digest, .loaded])
+            #expect(script.sent(0).filter(\.isRelease).map(\.scriptMode) == [.digest, .source])
         }
     }
 }

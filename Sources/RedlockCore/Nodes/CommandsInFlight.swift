@@ -36,8 +36,7 @@ struct CommandsInFlight: Sendable {
     ///
     /// If even the commands that opened the connection are unanswered, the server is slow. Another connection would only add to its load.
     func replaceableFrom(openedAt: Instant, silence: Nanoseconds) -> Instant {
-        guard waitingSince != openedAt else { return .distantFuture }
-        return max(all[0].deadline, silentSince + silence)
+        waitingSince == openedAt ? .distantFuture : silentSince + silence
     }
 
     /// When the connection counts as dead.

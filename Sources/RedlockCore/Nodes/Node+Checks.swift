@@ -3,6 +3,8 @@
 //
 // The rule: *a check that is due goes out before the next vote, so its answer is known first. Without votes, the timer sends the checks,
 // but only while something depends on the server.*
+//
+// Everything here needs the state `connected`, so a method that disconnects must return at once.
 
 extension Node {
     /// Checks and repeated releases would only add to the load of a node that is behind.
@@ -13,15 +15,13 @@ extension Node {
     }
 
     func checkDeadline(isHolding: Bool, policy: Policy) -> Instant {
-        let timeout = min(
-            connection.confirmationDial?.deadline ?? .distantFuture, outbox.unreplicatedUntil ?? .distantFuture)
+        let timeout = connection.confirmationDial?.deadline ?? .distantFuture
         guard isWatched(isHolding: isHolding) else { return timeout }
         let next = min(confirmationDeadline(policy), probeDeadline(policy))
         return min(min(timeout, next), isHolding ? sampleDeadline(policy) : .distantFuture)
     }
 
     mutating func sendDueChecks(isHolding: Bool, into batch: inout Batch) {
-        if let end = outbox.unreplicatedUntil, end <= batch.now { outbox.unreplicatedUntil = nil }
         guard isWatched(isHolding: isHolding) else { return }
         confirmIfDue(&batch)
         if isHolding, sampleDeadline(batch.policy) <= batch.now { sampleClock(&batch) }

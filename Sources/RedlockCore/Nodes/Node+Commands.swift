@@ -49,7 +49,7 @@ extension Node {
                 _ = queued.markLate()
                 return .queuedBehindStall
             }
-        case .ready, .confirming, .alias:
+        case .ready, .alias:
             if let failure = trust.reasonNotToCount(content, sentAt: batch.now, at: batch.context) {
                 return .failed(failure)
             }
@@ -190,7 +190,7 @@ extension Node {
 
     /// Whether the node is about to get a write that a shutdown should wait for, if it can wait until `end`.
     func isDelivering(by end: Instant, at context: borrowing Context) -> Bool {
-        if let replicationEnd = outbox.unreplicatedUntil, context.now < replicationEnd { return true }
+        if outbox.unreplicatedUntil != nil { return true }
         guard isConnected else { return outbox.hasUnanswered && downtime?.hasFailedDial == false }
         // A pipelined link has already written its commands to the socket.
         let isHeldBack =

@@ -99,12 +99,10 @@ extension Node {
     /// What a node can do for a lock, now and soon.
     struct Availability: Equatable, Sendable {
         enum Status: Equatable, Sendable {
-            /// Commands are sent at once.
+            /// The node answers in time. A vote may still have to wait for a ``Confirmation``.
             case ready
             /// Commands wait for the first dial of this process.
             case starting
-            /// Commands wait for a ``Confirmation``.
-            case confirming
             /// The node has late commands. Attempts leave it out, and other votes wait until it has caught up.
             case stalled
             /// The node is stalled, and has not answered anything for the whole patience.
@@ -143,9 +141,7 @@ extension Node {
             return result(.alias, expectedBy: .distantFuture)
         case .connected(let connection):
             let end = connection.expectedBack(queuedSince: queued.since, at: context)
-            guard connection.inFlight.isStalled else {
-                return result(queued.isEmpty ? .ready : .confirming, expectedBy: end)
-            }
+            guard connection.inFlight.isStalled else { return result(.ready, expectedBy: end) }
             let isSilent = connection.inFlight.silentSince + context.policy.patience <= context.now
             return result(isSilent ? .silent : .stalled, expectedBy: end)
         }
@@ -237,20 +233,21 @@ extension Node {
             batch.report(.disconnected(node: index, reason: reason, retryAt: retryAt))
         }
         if kind == .denied { connectionDenial.recordDenial(at: batch.now) } else { connectionDenial.forget() }
+        // Last, because everything above reads the state that ends.
         link = .disconnected(next, retryAt: retryAt)
     }
 
     /// Until when requests wait for a node whose connection or dial ends now.
     private func expectedBack(after kind: Outage, at context: borrowing Context) -> Instant {
         let policy = context.policy
-        guard kind != .denied else { return .distantPast }
+        guard kind != .denied else { return context.now }
         guard case .connecting(let dial, let downtime) = link else {
             return connection.stallEnd(policy) ?? context.now + policy.connectTimeout
         }
         // A dial that times out is like a stall, because a server that hangs for a moment cannot answer the handshake.
         if dial.deadline <= context.now { return downtime?.expectedBack ?? dial.startedAt + policy.stallWait }
         // A node that was never reached may have been down for long.
-        guard trust.memory.seen != nil || kind == .notReady else { return .distantPast }
+        guard trust.memory.seen != nil || kind == .notReady else { return context.now }
         return downtime?.expectedBack ?? dial.startedAt + policy.connectTimeout
     }
 
@@ -272,10 +269,10 @@ extension Node {
     mutating func close(_ batch: inout Batch) {
         if isConnected {
             // If the server lacks their script, nobody will be there to send them again.
-            let releases = connection.inFlight.commands.map(\.command).filter {
-                $0.isRelease && $0.scriptMode == .digest
+            for pending in connection.inFlight.commands
+            where pending.command.isRelease && pending.command.scriptMode != .source {
+                batch.directives.append(.send(pending.content.withScriptSource.command, to: index))
             }
-            for release in releases { batch.directives.append(.send(release.loadingScript, to: index)) }
         }
         disconnect(reason: "shut down", kind: .unreachable, discardUnsent: false, into: &batch)
         outbox = Outbox()
@@ -290,14 +287,15 @@ extension Node {
     ///
     /// - Parameter isHolding: Whether this client holds a lease. If so, the server is checked although no vote is being sent.
     func deadline(isHolding: Bool, policy: Policy) -> Instant {
+        let inAnyState = min(trust.deadline, outbox.unreplicatedUntil ?? .distantFuture)
         switch link {
         case .idle, .closed: return .distantFuture
-        case .connecting(let dial, _): return min(trust.deadline, dial.deadline)
-        case .disconnected(_, let retryAt): return min(trust.deadline, retryAt)
+        case .connecting(let dial, _): return min(inAnyState, dial.deadline)
+        case .disconnected(_, let retryAt): return min(inAnyState, retryAt)
         case .connected(let connection):
             let timeout = min(connection.inFlight.nextTimeout, connection.inFlight.silenceDeadline(policy))
             return min(
-                min(trust.deadline, timeout), min(retryDeadline, checkDeadline(isHolding: isHolding, policy: policy)))
+                min(inAnyState, timeout), min(retryDeadline, checkDeadline(isHolding: isHolding, policy: policy)))
         }
     }
 
@@ -305,6 +303,7 @@ extension Node {
     ///
     /// - Parameter receivedUntil: Answers that arrived after this instant may be unread, so nothing later counts as timed out.
     mutating func handleNextDue(isHolding: Bool, receivedUntil: Instant, into batch: inout Batch) -> Bool {
+        if let end = outbox.unreplicatedUntil, end <= batch.now { outbox.unreplicatedUntil = nil }
         if trust.endQuarantineIfOver(at: batch.now) { batch.report(.quarantineOver(node: index)) }
         if isConnected {
             return handleConnectionTimer(isHolding: isHolding, receivedUntil: receivedUntil, into: &batch)

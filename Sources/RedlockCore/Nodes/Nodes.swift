@@ -96,17 +96,14 @@ struct Nodes: Sendable {
 extension Nodes {
     /// The nodes that are expected to answer a release in time.
     func responsive(at context: borrowing Context) -> NodeSet {
-        all.filter {
-            let status = nodes[$0].availability(at: context).status
-            return status == .ready || status == .confirming
-        }
+        all.filter { nodes[$0].availability(at: context).status == .ready }
     }
 
     /// The nodes that answer, however slowly, and whose grants count at this instant.
     func voting(by instant: Instant, at context: borrowing Context) -> NodeSet {
         all.filter {
             let availability = nodes[$0].availability(at: context)
-            return [.ready, .confirming, .stalled].contains(availability.status) && availability.trustedFrom <= instant
+            return [.ready, .stalled].contains(availability.status) && availability.trustedFrom <= instant
         }
     }
 
@@ -139,7 +136,7 @@ extension Nodes {
                 busy[node] = nodes[node].waitingCount >= context.policy.inFlightLimit.upperBound
                 free[node] = !busy[node]
             case .stalled, .silent: busy[node] = isFull || waitsForStalled
-            case .ready, .starting, .confirming:
+            case .ready, .starting:
                 // An attempt would use up its time in the node's queue.
                 busy[node] = isFull || waitsForStalled && !nodes[node].queued.isEmpty
                 free[node] = !busy[node]
@@ -154,7 +151,7 @@ extension Nodes {
             switch nodes[node].availability(at: context).status {
             case .down: (node, nodes[node].unreachable)
             case .stalled, .silent: (node, .stalled)
-            case .ready, .starting, .confirming, .alias: (node, .overloaded)
+            case .ready, .starting, .alias: (node, .overloaded)
             }
         }
     }
@@ -333,6 +330,7 @@ extension Nodes {
         {
             return true
         }
+        guard context.policy.awaitsOutboxes else { return false }
         let delivering = all.filter { nodes[$0].isDelivering(by: end, at: context) }
         return !delivering.isEmpty && !context.policy.quorum.isMet(by: responsive(at: context).subtracting(delivering))
     }

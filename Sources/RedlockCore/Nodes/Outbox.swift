@@ -134,7 +134,9 @@ struct Outbox: Sendable {
 }
 
 extension Command {
-    var loadingScript: Command {
+    /// Records, and releases that leave a key, are rare, and always carry their source.
+    fileprivate var loadingScript: Command {
+        guard verb == .release() else { return self }
         var command = self
         command.scriptMode = .loaded
         return command

@@ -12,7 +12,8 @@ struct ScriptCache {
 
     /// Returns the command as it is to be sent to these nodes, by source or by digest.
     mutating func prepare(_ command: Command, for targets: NodeSet) -> Command {
-        guard command.scriptMode == .loaded, let script = Self.script(of: command) else { return command }
+        guard command.scriptMode == .loaded else { return command }
+        let script = Self.script(of: command)
         let loaded = nodes[script.digest, default: NodeSet()]
         nodes[script.digest] = loaded.union(targets)
         var command = command
@@ -20,13 +21,9 @@ struct ScriptCache {
         return command
     }
 
-    private static func script(of command: Command) -> Script? {
-        switch command.verb {
-        case .acquire: command.mode.hasSharedHolders ? .acquireShared : .acquire
-        case .release(.nothing): command.mode.hasSharedHolders ? .releaseShared : .release
-        case .release(.lock): .leave
-        default: nil
-        }
+    private static func script(of command: Command) -> Script {
+        if command.mode.hasSharedHolders { return command.isRelease ? .releaseShared : .acquireShared }
+        return command.isRelease ? .release : .acquire
     }
 
     mutating func observe(_ event: LinkEvent, of node: Int) {

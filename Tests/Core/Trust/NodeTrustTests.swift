@@ -118,6 +118,7 @@ final class NodeTrustTests {
     func alias() {
         trust.alias = Alias(first: 0, until: .distantFuture)
         #expect(vote(for: .granted, to: .acquire(milliseconds: 1)) == .failed(.sameServer(as: 0)))
+        #expect(grantsCountFrom == .distantFuture)
         #expect(vote(for: .missing, to: .release()) == .failed(.sameServer(as: 0)))
     }
 

@@ -56,6 +56,7 @@ struct NodeTrust: Sendable {
 
     /// The end of its quarantine, or the past. A quarantine has no end while the node refuses writes.
     func grantsCountFrom(for workload: Workload, at context: borrowing Context) -> Instant {
+        guard alias == nil else { return .distantFuture }
         guard let quarantine = quarantine(for: workload, at: context.now, policy: context.policy) else {
             return .distantPast
         }
