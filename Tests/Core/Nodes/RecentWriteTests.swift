@@ -87,4 +87,19 @@ struct RecentWriteTests {
             #expect(script.sent(0).count { $0.operation == write.operation } == 1)
         }
     }
+
+    @Test("A release does not age while its node hangs")
+    func hang() {
+        play { script, lock in
+            script.release(lock)
+            script.reply(0, .released)
+            script.run(for: Outbox.longestReplicationLag - .seconds(1))
+            script.adminRequest(.read([[1]]))
+            script.advance(by: .seconds(3))
+            script.disconnect(0)
+            script[server: 0] = Script.Server(name: "replica")
+            script.run(for: .seconds(1))
+            #expect(!script.hasKey(0))
+        }
+    }
 }

@@ -24,7 +24,7 @@ struct ReleaseRetryTests {
         }
     }
 
-    @Test("A repeat carries its script's source only if the node asks for it, which does not add repeats")
+    @Test("A repeat leaves its script to the link, and a node that asks for the source adds no repeats")
     func unknownScript() {
         play(nodes: 1) { script in
             script.release(script.hold())
@@ -84,5 +84,16 @@ struct ReleaseRetryTests {
         }
         #expect(kept(beside: Outbox.capacity - 3) == [Outbox.capacity - 3, 2, 1])
         #expect(kept(beside: Outbox.capacity - 1) == [Outbox.capacity - 1, 1, 0])
+    }
+
+    @Test("A repeat does not touch the wait queue, in which its request may have another place by then")
+    func queueEntry() {
+        play(nodes: 1) { script in
+            let entry = WaitQueue.Entry()
+            script.adminRequest(.send([Command(.verb(.release()), key: [1], ownerID: .anonymous, entry: entry)]))
+            script.reply(0, error)
+            script.advance(by: .seconds(1))
+            #expect(script.sent(0).map(\.entry) == [entry, nil])
+        }
     }
 }

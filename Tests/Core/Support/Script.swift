@@ -344,9 +344,9 @@ extension Script {
         handle(.connected(node: node, connection, handshake ?? self.handshake(of: node)))
     }
 
-    func refuseConfirmation(_ node: Int) {
+    func refuseConfirmation(_ node: Int, kind: Outage = .refused) {
         guard let connection = nodes[node].confirmation else { return complain("node \(node) is not being confirmed") }
-        handle(.disconnected(node: node, connection, reason: "refused", kind: .refused))
+        handle(.disconnected(node: node, connection, reason: "refused", kind: kind))
     }
 
     /// Lets time pass, while all nodes accept every dial and execute every command at once.

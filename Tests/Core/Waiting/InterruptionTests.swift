@@ -132,4 +132,16 @@ struct InterruptionTests {
             #expect(script.refusal(of: script.acquire())?.reason == .heldByAnother)
         }
     }
+
+    @Test("A queued job learns at once that another client has lengthened the quarantine of jobs")
+    func longerQuarantine() {
+        QuarantineTests.play { script in
+            script[server: 0].record = nil
+            script.connected(0)
+            let locks = (1...2).map { _ in script.acquire(workload: .job) }
+            script[server: 0].record = "node-0 1 lost-data 1700000001000"
+            script.serve(0)
+            #expect(script.session(of: locks[1]).request.deadline == script.now + .seconds(36))
+        }
+    }
 }

@@ -25,4 +25,16 @@ struct ScriptCacheTests {
             #expect(later == [.source, .digest, .digest])
         }
     }
+
+    @Test("Acquires and releases, exclusive and shared, each load their own script")
+    func scripts() {
+        var cache = ScriptCache()
+        for verb in [Verb.acquire(milliseconds: 1, .contended), .release()] {
+            for mode in [Mode.exclusive, .shared] {
+                var command = Command(.verb(verb), key: [1], ownerID: OwnerID(number: 1), mode: mode)
+                command.scriptMode = .loaded
+                #expect(cache.prepare(command, for: NodeSet(0)).scriptMode == .source)
+            }
+        }
+    }
 }

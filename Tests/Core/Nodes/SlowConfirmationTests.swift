@@ -1,0 +1,106 @@
+import RedlockNodeModel
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockCore
+
+/// Votes that wait for a confirmation which is slow, or fails.
+@Suite(.throttled(.computation))
+struct SlowConfirmationTests {
+    /// Only a new connection can confirm the server, and the last one is too old.
+    private func play(_ change: (inout Settings) -> Void = { _ in }, script: (Script) -> Void) {
+        RedlockCoreTests.play(nodes: 1, connected: false, checks: .scripted, change) { stage in
+            stage[server: 0].followingReplicas = nil
+            stage.run(for: .seconds(10))
+            script(stage)
+        }
+    }
+
+    @Test("A queued vote is late as soon as its node stalls")
+    func lateInQueue() {
+        play { script in
+            let lock = script.acquire()
+            script.advance(by: script.policy.nodeTimeout)
+            #expect(script.machine(of: lock).attempt.tally.votes == [.timedOut])
+        }
+    }
+
+    @Test("On a slow server, a queued vote survives a failed dial", arguments: [false, true])
+    func failedDial(hasCaughtUp: Bool) {
+        play { script in
+            let lock = script.acquire(attempts: 1)
+            script.advance(by: .milliseconds(600))
+            if hasCaughtUp { script.serve(0) }
+            script.refuseConfirmation(0)
+            script.run(for: .seconds(1))
+            #expect(script.isGranted(lock))
+        }
+    }
+
+    @Test("A dial to a slow server gets twice the time of its last answer")
+    func longerDial() {
+        play { script in
+            script.acquire()
+            script.advance(by: .milliseconds(1_500))
+            script.refuseAll()
+            script.refuseConfirmation(0)
+            script.advance(by: .milliseconds(2_900))
+            script.pause(for: .milliseconds(100))
+            #expect(script.handle(.timer()).contains { if case .endConfirmation = $0 { true } else { false } })
+        }
+    }
+
+    @Test("While no node is late, an attempt waits for a confirmation beyond the patience")
+    func beyondPatience() {
+        play({ $0.nodeTimeout = .milliseconds(100) }) { script in
+            let lock = script.acquire(attempts: 1)
+            script.serve(0)
+            script.advance(by: .milliseconds(900))
+            script.run()
+            #expect(script.isGranted(lock))
+        }
+    }
+
+    @Test("The backlog admits no attempt while another waits for a confirmation")
+    func backlog() {
+        play({ $0.inFlightLimit = 3...3 }) { script in
+            let locks = ["a", "b"].map { script.acquire($0) }
+            script.serve(0)
+            #expect(locks.map { script.machine(of: $0).isAcquiring } == [true, false])
+        }
+    }
+
+    @Test("After a failed confirmation, requests wait for a later stall again")
+    func recovered() {
+        play { script in
+            script.acquire("a", attempts: 1)
+            script.serve(0)
+            script.refuseConfirmation(0)
+            script.acquire("b", ttl: .seconds(60))
+            script.run(for: .seconds(20))
+            script.advance(by: .milliseconds(1_500))
+            #expect(script.refusal(of: script.acquire("c")) == nil)
+        }
+    }
+
+    @Test("A confirmation that is denied counts as a denial of the node")
+    func denied() {
+        play { script in
+            script.acquire()
+            script.serve(0)
+            script.refuseConfirmation(0, kind: .denied)
+            #expect(script.engine.nodes.denying(at: script.now + Denial.grace) == NodeSet(0))
+        }
+    }
+
+    @Test("A node that has denied an acquire no longer counts as denying once it is down")
+    func deniedThenDown() {
+        RedlockCoreTests.play(nodes: 1) { script in
+            script.acquire()
+            script.reply(0, .failed(.denied, "NOPERM"))
+            #expect(script.engine.nodes.denying(at: script.now) == NodeSet(0))
+            script.disconnect(0)
+            #expect(script.engine.nodes.denying(at: script.now).isEmpty)
+        }
+    }
+}

@@ -1,0 +1,169 @@
+import RedlockNodeModel
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockCore
+
+/// When a node is stalled, what it is sent meanwhile, and for how long requests wait for it.
+@Suite(.throttled(.computation))
+struct StallTests {
+    private let read = AdminRequest.read([[1]])
+    private let release = AdminRequest.release(key: [1], ownerID: OwnerID(number: 1))
+
+    @Test(
+        "A late vote stalls a node. A late release does so only if the node is silent", arguments: [false, true],
+        [false, true])
+    func cause(isRelease: Bool, isSilent: Bool) {
+        play(nodes: 1) { script in
+            script.adminRequest(release)
+            script.adminRequest(isRelease ? release : read)
+            script.advance(by: .milliseconds(1))
+            if !isSilent { script.reply(0, .missing) }
+            script.advance(by: script.policy.nodeTimeout)
+            #expect(script.isResponsive(0) == (isRelease && !isSilent))
+        }
+    }
+
+    @Test("A command that waits behind a stall is sent only when all late commands are answered")
+    func queue() {
+        play(nodes: 1) { script in
+            for _ in 1...2 { script.adminRequest(read) }
+            script.advance(by: script.policy.nodeTimeout)
+            script.adminRequest(read)
+            script.reply(0, .missing)
+            #expect(script.sent(0).count == 2)
+            script.reply(0, .missing)
+            #expect(script.sent(0).count == 3)
+        }
+    }
+
+    @Test("After a stall, a probe goes out before the commands that have waited")
+    func probeAfterStall() {
+        play(nodes: 1, checks: .scripted) { script in
+            script.adminRequest(read)
+            script.advance(by: .seconds(1))
+            script.adminRequest(read)
+            script.serve(0)
+            #expect(script.operations(0).suffix(2) == [.ask(.identity), .ask(.key)])
+        }
+    }
+
+    @Test("A stalled node gets no repair")
+    func repair() {
+        play { script in
+            script.acquire()
+            script.reply(0...1, .granted)
+            script.advance(by: .seconds(2))
+            #expect(script.asked[2] == 1)
+        }
+    }
+
+    @Test("A connection to MySQL is replaced only after a silence of the whole patience", arguments: [false, true])
+    func replacement(isMySQL: Bool) {
+        play(nodes: 1, stores: [isMySQL ? .mariaDB : .postgreSQL], { $0.nodeTimeout = .milliseconds(100) }) { script in
+            script.advance(by: .milliseconds(1))
+            script.adminRequest(read)
+            script.advance(by: .milliseconds(1_700))
+            script.answerConfirmation(0)
+            #expect(script.isUp(0) == isMySQL)
+        }
+    }
+
+    // MARK: Requests
+
+    @Test(
+        "Requests wait for a stalled node from its first late command, even if its connection then ends",
+        arguments: [false, true])
+    func wait(disconnects: Bool) {
+        play(nodes: 1) { script in
+            let end = script.now + .seconds(5)
+            for _ in 1...3 {
+                script.adminRequest(read)
+                script.advance(by: .milliseconds(400))
+            }
+            if disconnects { script.disconnect(0) }
+            #expect(script.session(of: script.acquire()).request.deadline == end)
+        }
+    }
+
+    @Test("A request survives a first dial that times out")
+    func firstDial() {
+        play(nodes: 1, connected: false) { script in
+            let lock = script.acquire()
+            script.advance(by: .seconds(3))
+            script.run(for: .seconds(1))
+            #expect(script.isGranted(lock))
+        }
+    }
+
+    @Test("The time that an attempt runs past its deadline counts towards the limit of interruptions")
+    func overrun() {
+        let start = Instant(nanoseconds: 0)
+        var request = AcquireRequest(key: [1], ttl: .seconds(30), deadline: start)
+        var interruption = Interruption()
+        for second: Int64 in [0, 9] {
+            let context = Context(now: start + .seconds(second), policy: Policy(nodes: 1))
+            interruption.update(&request, until: context.now + .seconds(1), at: context)
+        }
+        #expect(request.deadline == start + .seconds(1))
+    }
+
+    // MARK: Reclaims
+
+    /// The node has just lost the keys of two leases, and has been sent their renewals.
+    private func playReclaim(_ change: (inout Settings) -> Void = { _ in }, script: (Script) -> Void) {
+        play(nodes: 1, change) { stage in
+            for name in ["a", "b"] { stage.acquire(name) }
+            stage.run()
+            stage.expireKeys(on: 0)
+            stage[server: 0].record = nil
+            stage.advance(by: stage.policy.probeInterval)
+            script(stage)
+        }
+    }
+
+    @Test("A stalled node that has lost data gets reclaims, and nothing else")
+    func reclaim() {
+        playReclaim { script in
+            script.advance(by: script.policy.nodeTimeout)
+            script.adminRequest(read)
+            // Too late for a renewal, but this one has already found its key missing.
+            script.advance(by: .milliseconds(2_100))
+            script.reply(0, .missing)
+            #expect(script.unanswered(0).map(\.isRepair) == [false, true])
+        }
+    }
+
+    @Test("A renewal passes a stall only while the server is confirmed", arguments: [false, true])
+    func unconfirmedRenewal(isConfirmed: Bool) {
+        playReclaim { script in
+            script.serve(0)
+            script.adminRequest(read)
+            script.advance(by: script.policy.confirmationLifetime + Nanoseconds(isConfirmed ? 0 : 1))
+            script.extend(LockID(generation: 0, index: 0))
+            #expect(script.unanswered(0).contains(where: \.isExtension) == isConfirmed)
+        }
+    }
+
+    @Test("A late reclaim is not repeated")
+    func lateReclaim() {
+        playReclaim { script in
+            script.advance(by: .milliseconds(900))
+            script.serve(0)
+            #expect(script.sent(0).count(where: \.isExtension) == 2)
+        }
+    }
+
+    @Test("Reclaims do not wait for the in-flight limit to grow")
+    func reclaimsBeyondLimit() {
+        play(nodes: 1) { script in
+            for name in 0..<100 {
+                script.acquire("\(name)")
+                script.serve(0)
+            }
+            script[server: 0].record = nil
+            script.advance(by: script.policy.probeInterval)
+            #expect(script.unanswered(0).count == 100)
+        }
+    }
+}
