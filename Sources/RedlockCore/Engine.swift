@@ -156,7 +156,9 @@ extension Engine {
     }
 
     private mutating func route(_ answer: Answer, of node: Int, connection: ConnectionID, effects: inout Effects) {
-        let match = update(node, effects: &effects) { node, batch in
+        // Not through `update`, which would copy the engine for each answer.
+        let match = effects.nodes.update(node, isWanted: { requests.locks.wants($0) }, in: &effects.batch) {
+            node, batch in
             node.handleAnswer(answer, on: connection, isWanted: { requests.locks.wants($0) }, into: &batch)
         }
         guard let (sent, vote) = match else { return }

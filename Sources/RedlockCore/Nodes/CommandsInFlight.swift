@@ -21,6 +21,9 @@ struct CommandsInFlight: Sendable {
     var count: Int { all.count }
     var commands: [PendingCommand] { (0..<count).map { all[$0] } }
 
+    /// Until when requests wait for the stall to end; nil if there is none.
+    func stallEnd(_ policy: Policy) -> Instant? { stalledSince.map { $0 + policy.stallWait } }
+
     /// Whether the oldest command has timed out.
     var hasLate: Bool { timedOut > 0 }
 

@@ -8,10 +8,10 @@
 
 extension Node {
     /// Checks and repeated releases would only add to the load of a node that is behind.
-    var hasRoomForUpkeep: Bool { !connection.inFlight.isStalled && waitingCount < Limits.commandsPerNode }
+    var hasRoomForUpkeep: Bool { !inFlight.isStalled && waitingCount < Limits.commandsPerNode }
 
     private func isWatched(isHolding: Bool) -> Bool {
-        isHolding || connection.inFlight.isStalled || !queued.isEmpty || outbox.unreplicatedUntil != nil
+        isHolding || inFlight.isStalled || !queued.isEmpty || outbox.unreplicatedUntil != nil
     }
 
     func checkDeadline(isHolding: Bool, policy: Policy) -> Instant {
@@ -157,8 +157,8 @@ extension Node {
 extension Node {
     /// From when a new connection that answers shows that the open one is dead, as it is after a NAT has dropped it.
     private func replaceableFrom(_ policy: Policy) -> Instant {
-        guard connection.inFlight.isStalled else { return .distantFuture }
-        return connection.inFlight.replaceableFrom(
+        guard inFlight.isStalled else { return .distantFuture }
+        return inFlight.replaceableFrom(
             openedAt: connection.openedAt, silence: policy.silenceBeforeReplacement(of: index))
     }
 
@@ -167,14 +167,14 @@ extension Node {
         let forReplacement = trust.confirmation.due(from: replaceableFrom(policy), policy: policy)
         guard trust.needsConfirmation(policy) else { return forReplacement }
         return min(
-            forReplacement, trust.confirmation.due(waitingSince: connection.inFlight.waitingSince, policy: policy))
+            forReplacement, trust.confirmation.due(waitingSince: inFlight.waitingSince, policy: policy))
     }
 
     private mutating func confirmIfDue(_ batch: inout Batch) {
         let policy = batch.policy
         guard confirmationDeadline(policy) <= batch.now else { return }
         // On a busy server, the handshake waits in the same queue as the commands.
-        let timeout = max(policy.dialTimeout(of: index), min(connection.inFlight.lastDelay, policy.patience) * 2)
+        let timeout = max(policy.dialTimeout(of: index), min(inFlight.lastDelay, policy.patience) * 2)
         let dial = newDial(at: batch.now, timeout: timeout)
         connection.confirmationDial = dial
         batch.directives.append(.beginConfirmation(node: index, dial.id))
@@ -218,7 +218,7 @@ extension Node {
     /// server, or the server is so slow that the next dial may well succeed.
     mutating func failConfirmation(reason: String, isDenied: Bool = false, into batch: inout Batch) {
         endConfirmation(&batch)
-        let isSlow = connection.inFlight.isStalled || connection.inFlight.lastDelay > batch.policy.nodeTimeout
+        let isSlow = inFlight.isStalled || inFlight.lastDelay > batch.policy.nodeTimeout
         guard !queued.isEmpty, !isSlow else { return }
         guard !trust.confirmation.hasEvidence else { return hurryProbe(at: batch.context) }
         connection.unconfirmedSince = connection.unconfirmedSince ?? batch.now

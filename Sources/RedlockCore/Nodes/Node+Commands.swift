@@ -14,7 +14,7 @@ extension Node {
         case failed(Vote.Failure)
     }
 
-    var waitingCount: Int { queued.count + (isConnected ? connection.inFlight.count : 0) }
+    var waitingCount: Int { queued.count + inFlight.count }
 
     /// The vote of a node that has no connection.
     var unreachable: Vote.Failure { .unreachable(downtime?.reason ?? "not connected") }
@@ -55,7 +55,7 @@ extension Node {
             }
             guard isConfirmed || isRepair else { return enqueue(pending) }
         }
-        connection.inFlight.append(pending)
+        inFlight.append(pending)
         return .send
     }
 
@@ -73,7 +73,7 @@ extension Node {
             keepUnanswered(release, into: &batch)
             return .notAsked
         }
-        connection.inFlight.append(release)
+        inFlight.append(release)
         return .send
     }
 
@@ -81,7 +81,7 @@ extension Node {
     ///
     /// - Parameter isWanted: Whether a command is still of use.
     mutating func sendQueued(isWanted: (Purpose) -> Bool, into batch: inout Batch) {
-        guard !queued.isEmpty, isConnected, !connection.inFlight.isStalled else { return }
+        guard !queued.isEmpty, isConnected, !inFlight.isStalled else { return }
         // On a slow node, the last confirmation may be too old by the time of the answers.
         probeIfDue(into: &batch)
         while !queued.isEmpty, trust.isConfirmed(at: queued.since, policy: batch.policy) {
@@ -99,7 +99,7 @@ extension Node {
 
     /// Sends a command to this node alone.
     mutating func send(_ content: PendingCommand.Content, for broadcast: BroadcastID? = nil, into batch: inout Batch) {
-        connection.inFlight.append(PendingCommand(content, broadcast: broadcast, at: batch.context))
+        inFlight.append(PendingCommand(content, broadcast: broadcast, at: batch.context))
         batch.directives.append(.send(content.command, to: index))
     }
 
@@ -112,10 +112,10 @@ extension Node {
     }
 
     mutating func timeOutNextCommand(_ batch: inout Batch) {
-        if !connection.inFlight.hasLate { limit.recordStall() }
-        if connection.slowPeriod.recordTimeout(at: batch.now) { batch.report(.stalled(node: index)) }
-        let late = connection.inFlight.timeOutNext(at: batch.now)
-        let behindIt = connection.inFlight.isStalled ? queued.markLate() : []
+        if !inFlight.hasLate { limit.recordStall() }
+        if slowPeriod.recordTimeout(at: batch.now) { batch.report(.stalled(node: index)) }
+        let late = inFlight.timeOutNext(at: batch.now)
+        let behindIt = inFlight.isStalled ? queued.markLate() : []
         fail([late] + behindIt, with: .timedOut, into: &batch)
     }
 }
@@ -133,11 +133,14 @@ extension Node {
         -> (content: PendingCommand.Content, vote: Vote)?
     {
         guard isConnected, connection.id == id else { return nil }
-        guard let sent = connection.takeAnswered(from: index, into: &batch) else {
+        if slowPeriod.recordAnswer(isLate: inFlight.hasLate, at: batch.context) {
+            batch.report(.answersAgain(node: index))
+        }
+        guard let sent = inFlight.takeAnswered(at: batch.now) else {
             disconnect(reason: "it sent an unexpected reply", kind: .unreachable, into: &batch)
             return nil
         }
-        limit.recordAnswer(sentAt: sent.sentAt, inFlight: connection.inFlight.count + 1, at: batch.context)
+        limit.recordAnswer(sentAt: sent.sentAt, inFlight: inFlight.count + 1, at: batch.context)
         if answer.errorKind == .unknownScript, sent.command.scriptMode != .source, isWanted(sent.purpose) {
             send(sent.content.withScriptSource, for: sent.broadcast, into: &batch)
             return nil
@@ -165,16 +168,6 @@ extension Node {
     }
 }
 
-extension OpenConnection {
-    /// Removes the oldest command in flight, and reports if its answer ends a ``SlowPeriod``.
-    fileprivate mutating func takeAnswered(from node: Int, into batch: inout Batch) -> PendingCommand? {
-        if slowPeriod.recordAnswer(isLate: inFlight.hasLate, at: batch.context) {
-            batch.report(.answersAgain(node: node))
-        }
-        return inFlight.takeAnswered(at: batch.now)
-    }
-}
-
 // MARK: - The outbox
 
 extension Node {
@@ -194,7 +187,7 @@ extension Node {
         guard isConnected else { return outbox.hasUnanswered && downtime?.hasFailedDial == false }
         // A pipelined link has already written its commands to the socket.
         let isHeldBack =
-            !context.policy.stores[index].isPipelined && connection.inFlight.hasUnawaitedWrites(includingLate: true)
+            !context.policy.stores[index].isPipelined && inFlight.hasUnawaitedWrites(includingLate: true)
         return isHeldBack || retryDeadline < end
     }
 }

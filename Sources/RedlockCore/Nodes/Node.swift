@@ -37,6 +37,10 @@ struct Node: Sendable {
     private var backoff = ReconnectBackoff()
     private var lastConnectionID = ConnectionID(number: 0)
 
+    /// These two end with the connection. They are not in its payload, because every vote changes them, and Swift would copy the payload.
+    var inFlight = CommandsInFlight()
+    var slowPeriod = SlowPeriod()
+
     var trust: NodeTrust
     var queued = QueuedCommands()
     var outbox = Outbox()
@@ -61,12 +65,9 @@ struct Node: Sendable {
             guard case .connected(let connection) = link else { preconditionFailure("the node is not connected") }
             return connection
         }
-        _modify {
-            var connection = self.connection
-            // If the enum kept its reference, each change would copy all commands in flight.
-            link = .closed
-            defer { link = .connected(connection) }
-            yield &connection
+        set {
+            precondition(isConnected, "the node is not connected")
+            link = .connected(newValue)
         }
     }
 
@@ -124,11 +125,15 @@ extension Node {
         var grantsFrom: Instant { max(expectedBy, trustedFrom) }
     }
 
+    /// Inlined, because every vote needs it, and a call copies the whole node.
+    @inline(__always)
     func availability(for workload: Workload = .request, at context: borrowing Context) -> Availability {
+        let trustedFrom = trust.grantsCountFrom(for: workload, at: context)
+        let now = context.now
         func result(_ status: Availability.Status, expectedBy end: Instant?) -> Availability {
             Availability(
-                status: status, expectedBy: end.map { context.now < $0 ? $0 : .distantFuture } ?? .distantPast,
-                trustedFrom: trust.grantsCountFrom(for: workload, at: context))
+                status: status, expectedBy: end.map { now < $0 ? $0 : .distantFuture } ?? .distantPast,
+                trustedFrom: trustedFrom)
         }
         switch link {
         case .idle, .closed:
@@ -140,11 +145,22 @@ extension Node {
         case .connected where trust.alias != nil:
             return result(.alias, expectedBy: .distantFuture)
         case .connected(let connection):
-            let end = connection.expectedBack(queuedSince: queued.since, at: context)
-            guard connection.inFlight.isStalled else { return result(.ready, expectedBy: end) }
-            let isSilent = connection.inFlight.silentSince + context.policy.patience <= context.now
+            let end =
+                connection.confirmationExpectedBy(queuedSince: queued.since, at: context)
+                ?? inFlight.stallEnd(context.policy)
+            guard inFlight.isStalled else { return result(.ready, expectedBy: end) }
+            let isSilent = inFlight.silentSince + context.policy.patience <= context.now
             return result(isSilent ? .silent : .stalled, expectedBy: end)
         }
+    }
+
+    /// Sends what an input has made possible, and announces a change of the availability for jobs. They have the longest quarantine, so
+    /// their availability shows every change.
+    mutating func finishInput(
+        availabilityBefore before: Availability, isWanted: (Purpose) -> Bool, into batch: inout Batch
+    ) {
+        sendQueued(isWanted: isWanted, into: &batch)
+        if availability(for: .job, at: batch.context) != before { batch.hasAvailabilityChanged = true }
     }
 }
 
@@ -242,7 +258,7 @@ extension Node {
         let policy = context.policy
         guard kind != .denied else { return context.now }
         guard case .connecting(let dial, let downtime) = link else {
-            return connection.stallEnd(policy) ?? context.now + policy.connectTimeout
+            return inFlight.stallEnd(policy) ?? context.now + policy.connectTimeout
         }
         // A dial that times out is like a stall, because a server that hangs for a moment cannot answer the handshake.
         if dial.deadline <= context.now { return downtime?.expectedBack ?? dial.startedAt + policy.stallWait }
@@ -259,20 +275,19 @@ extension Node {
         limit.reset()
         acquireDenial.forget()
         trust.names.recordDisconnection(at: batch.now, remembering: batch.policy.times.recovery)
-        outbox.forgetOldWrites(at: min(connection.inFlight.waitingSince, batch.now))
-        let unanswered = connection.inFlight.commands
+        outbox.forgetOldWrites(at: min(inFlight.waitingSince, batch.now))
+        slowPeriod = SlowPeriod()
+        let unanswered = exchange(&inFlight, with: CommandsInFlight()).commands
         for pending in unanswered { keepUnanswered(pending, into: &batch) }
         fail(unanswered + queued.removeAll(), with: .connectionLost(reason), into: &batch)
     }
 
     /// any state → closed. Unanswered commands fail.
     mutating func close(_ batch: inout Batch) {
-        if isConnected {
-            // If the server lacks their script, nobody will be there to send them again.
-            for pending in connection.inFlight.commands
-            where pending.command.isRelease && pending.command.scriptMode != .source {
-                batch.directives.append(.send(pending.content.withScriptSource.command, to: index))
-            }
+        // If the server lacks their script, nobody will be there to send them again.
+        for pending in inFlight.commands
+        where pending.command.isRelease && pending.command.scriptMode != .source {
+            batch.directives.append(.send(pending.content.withScriptSource.command, to: index))
         }
         disconnect(reason: "shut down", kind: .unreachable, discardUnsent: false, into: &batch)
         outbox = Outbox()
@@ -292,8 +307,8 @@ extension Node {
         case .idle, .closed: return .distantFuture
         case .connecting(let dial, _): return min(inAnyState, dial.deadline)
         case .disconnected(_, let retryAt): return min(inAnyState, retryAt)
-        case .connected(let connection):
-            let timeout = min(connection.inFlight.nextTimeout, connection.inFlight.silenceDeadline(policy))
+        case .connected:
+            let timeout = min(inFlight.nextTimeout, inFlight.silenceDeadline(policy))
             return min(
                 min(inAnyState, timeout), min(retryDeadline, checkDeadline(isHolding: isHolding, policy: policy)))
         }
@@ -322,11 +337,11 @@ extension Node {
     private mutating func handleConnectionTimer(isHolding: Bool, receivedUntil: Instant, into batch: inout Batch)
         -> Bool
     {
-        if connection.inFlight.nextTimeout <= receivedUntil {
+        if inFlight.nextTimeout <= receivedUntil {
             timeOutNextCommand(&batch)
         } else if let dial = connection.confirmationDial, dial.deadline <= receivedUntil {
             failConfirmation(reason: "connection timed out", into: &batch)
-        } else if connection.inFlight.silenceDeadline(batch.policy) <= receivedUntil {
+        } else if inFlight.silenceDeadline(batch.policy) <= receivedUntil {
             disconnect(reason: "it stopped answering", kind: .unreachable, into: &batch)
         } else {
             sendDueChecks(isHolding: isHolding, into: &batch)

@@ -42,16 +42,14 @@ struct Nodes: Sendable {
         _ node: Int, isWanted: (Purpose) -> Bool, in batch: inout Batch, by input: (inout Node, inout Batch) -> Result
     ) -> Result {
         precondition(batch.nodeEvents.isEmpty, "a quarantine begins before its next vote is counted")
-        // Jobs have the longest quarantine, so their availability shows every change.
         let before = nodes[node].availability(for: .job, at: batch.context)
         let wasConnected = nodes[node].isConnected
         let result = input(&nodes[node], &batch)
         let hasLinkChanged = nodes[node].isConnected != wasConnected
         if hasLinkChanged || nodes[node].trust.aliasEnd <= batch.now { nodes.resolveAlias(of: node, into: &batch) }
-        nodes[node].sendQueued(isWanted: isWanted, into: &batch)
+        nodes[node].finishInput(availabilityBefore: before, isWanted: isWanted, into: &batch)
         if hasLinkChanged { listen(node, into: &batch) }
         recoveryEnd = max(recoveryEnd, nodes[node].trust.memory.recoveryEnd(batch.policy))
-        if nodes[node].availability(for: .job, at: batch.context) != before { batch.hasAvailabilityChanged = true }
         return result
     }
 
@@ -300,8 +298,8 @@ extension Nodes {
     func waitingCount(of node: Int) -> Int { nodes[node].waitingCount }
 
     mutating func recordLateWrite(since start: Instant, at now: Instant, policy: Policy) {
-        for node in all where nodes[node].isConnected {
-            nodes[node].connection.inFlight.restartTimeouts(since: start, at: now, policy: policy)
+        for node in all {
+            nodes[node].inFlight.restartTimeouts(since: start, at: now, policy: policy)
         }
     }
 }
@@ -326,8 +324,7 @@ extension Nodes {
     /// - Parameter end: When the shutdown stops waiting in any case.
     func awaitsWrites(until end: Instant, at context: borrowing Context) -> Bool {
         guard context.now < end else { return false }
-        if nodes.contains(where: { $0.isConnected && $0.connection.inFlight.hasUnawaitedWrites(includingLate: false) })
-        {
+        if nodes.contains(where: { $0.inFlight.hasUnawaitedWrites(includingLate: false) }) {
             return true
         }
         guard context.policy.awaitsOutboxes else { return false }

@@ -1,9 +1,7 @@
-/// A node's open connection for commands, and everything that ends with it.
+/// A node's open connection for commands, and the state of the checks on it.
 struct OpenConnection: Sendable {
     let id: ConnectionID
     let openedAt: Instant
-    var inFlight = CommandsInFlight()
-    var slowPeriod = SlowPeriod()
     var probedAt: Instant
     /// Whether the next probe reads back a record that this client has written.
     var isReadingBack = false
@@ -19,16 +17,13 @@ struct OpenConnection: Sendable {
         probedAt = dial.startedAt
     }
 
-    /// Until when requests wait for the stall to end; nil if there is none.
-    func stallEnd(_ policy: Policy) -> Instant? { inFlight.stalledSince.map { $0 + policy.stallWait } }
-
-    /// Until when requests wait for a confirmation or for the end of a stall; nil if they need not wait.
+    /// Until when requests wait for a confirmation ; nil if they need not wait.
     ///
     /// - Parameter queuedSince: When the oldest of the ``QueuedCommands`` came.
-    func expectedBack(queuedSince: Instant, at context: borrowing Context) -> Instant? {
+    func confirmationExpectedBy(queuedSince: Instant, at context: borrowing Context) -> Instant? {
         let connectTimeout = context.policy.connectTimeout
         // A dial to a SQL server may outlast the attempt that waits for it.
         if queuedSince + connectTimeout < context.now, let confirmationDial { return confirmationDial.deadline }
-        return unconfirmedSince.map { $0 + connectTimeout } ?? stallEnd(context.policy)
+        return unconfirmedSince.map { $0 + connectTimeout }
     }
 }
