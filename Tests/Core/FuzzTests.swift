@@ -41,8 +41,7 @@ struct FuzzTests {
     }
 
     private static let outcomes = [
-        "closed", "extended", "granted", "lost expired",
-        "lost maximumHold", "lost notExtended",
+        "closed", "extended", "granted", "lost expired", "lost keyGone", "lost maximumHold", "lost notExtended",
         "lost shutDown", "lost taken", "not extended expired", "not extended lost",
         "not extended notExtended", "not extended released", "refused cancelled",
         "refused expired", "refused heldByAnother", "refused shutDown", "refused unavailable", "released",

@@ -110,10 +110,14 @@ struct DescriptionTests {
         let simulator = try Simulator()
         // A small drift costs nothing unless the TTL is short.
         let run = "run --fencing on --duration 8s" + (fault.hasPrefix("drift") ? " --ttl 1s" : "")
-        let result = try await simulator.result("\(run) --at '1s..2s \(fault)'")
-        let without = try await simulator.result(run)
-        // The beginning and the end of the fault are events too.
-        #expect(try !(0...2).contains(#require(result.count("events")) - #require(without.count("events"))))
+        let result = try await simulator.result("\(run) --at '1s..2s \(fault)' --trace with")
+        try await simulator("\(run) --trace without")
+        let steps = try ["with", "without"].map { name in
+            try #require(simulator.folder.text(of: name)).split(separator: "\n").filter {
+                !$0.contains(#""kind": "fault"#)
+            }
+        }
+        #expect(steps[0] != steps[1])
         guard case .string(let command)? = result["command"] else { throw Unexpected("no command") }
         #expect(try await simulator.result(Simulator.printedRun(in: command)) == result)
     }

@@ -68,7 +68,7 @@ struct FindingTests {
             $0.refusals["+set"] = "OOM command not allowed when used memory > 'maxmemory'."
         },
         Case(.refusesWrites, .problem, costsVote: true, "MISCONF") { $0.refusals["+set"] = "MISCONF disk" },
-        Case(.slowForTimeout, .problem, costsVote: true, "an attempt may take 3") {
+        Case(.slowForTimeout, .problem, costsVote: true, "an attempt may take 2.9 s") {
             $0.roundTrips = [1_600_000, 90_000, 1_650_000]
         },
         Case(.slow, .warning, "650 ms at worst") { $0.roundTrips = [300, 650_000, 200] },
