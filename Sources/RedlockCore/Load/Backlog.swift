@@ -22,6 +22,8 @@ struct Backlog: Sendable {
 
     var isEmpty: Bool { renewals.count == 0 && attempts.count == 0 }
 
+    var hasRenewals: Bool { renewals.count > 0 }
+
     func hasRenewal(_ index: Int) -> Bool { renewals.contains(index) }
     func hasAttempt(_ index: Int) -> Bool { attempts.contains(index) }
 
@@ -75,8 +77,8 @@ struct Backlog: Sendable {
         }
     }
 
-    /// Takes out what is to be sent next. The backlog must not be empty.
-    mutating func admit(_ locks: borrowing LockTable, at context: borrowing Context) -> Admission {
+    /// Takes out what is to be sent next. The backlog must have something that the nodes have capacity for.
+    mutating func admit(_ locks: borrowing LockTable, onlyRenewals: Bool, at context: borrowing Context) -> Admission {
         let now = context.now
         let timeout = context.policy.nodeTimeout
         if let (due, index) = renewals.first {
@@ -84,7 +86,7 @@ struct Backlog: Sendable {
             let ttl = locks[index].machine.lease.ttl
             // Renewals are urgent after half of their time. So new leases are acquired only while half of the capacity suffices for renewals.
             let isUrgent = due - now < now - locks[index].keys.latest.start
-            if attempts.count == 0 || isUrgent || !wasLastTurnRenewal {
+            if onlyRenewals || attempts.count == 0 || isUrgent || !wasLastTurnRenewal {
                 wasLastTurnRenewal = true
                 // Under overload, the first lease is always about to be lost. If all capacity went to such leases, none would be kept.
                 let wasPostponed = due > lostAt

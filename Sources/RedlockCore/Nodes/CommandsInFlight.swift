@@ -9,6 +9,7 @@ struct CommandsInFlight: Sendable {
     private var timedOut = 0
     /// How many of those are not releases.
     private var lateVotes = 0
+    private(set) var releases = 0
     private var lastAnswerAt = Instant(nanoseconds: 0)
     /// How long the last answer took.
     private(set) var lastDelay = Nanoseconds.zero
@@ -60,11 +61,15 @@ struct CommandsInFlight: Sendable {
         }
     }
 
-    mutating func append(_ command: PendingCommand) { all.append(command) }
+    mutating func append(_ command: PendingCommand) {
+        if command.command.isRelease { releases += 1 }
+        all.append(command)
+    }
 
     /// Removes the oldest command, which has been answered; nil if there is none.
     mutating func takeAnswered(at now: Instant) -> PendingCommand? {
         guard let oldest = all.popFirst() else { return nil }
+        if oldest.command.isRelease { releases -= 1 }
         if hasLate {
             timedOut -= 1
             if !oldest.command.isRelease { lateVotes -= 1 }

@@ -16,6 +16,9 @@ extension Node {
 
     var waitingCount: Int { queued.count + inFlight.count }
 
+    /// Releases are sent whatever the limit. On a slow link they could fill it, and leases would be lost, so they do not count against renewals.
+    func isFull(forRenewal: Bool) -> Bool { waitingCount - (forRenewal ? inFlight.releases : 0) >= limit.size }
+
     /// The vote of a node that has no connection.
     var unreachable: Vote.Failure { .unreachable(downtime?.reason ?? "not connected") }
 

@@ -120,13 +120,15 @@ extension Nodes {
     /// Whether an attempt or a renewal may begin: a quorum is below its in-flight limits, or waiting would not help.
     /// So a slow minority does not set the pace, and an outage is reported at once.
     ///
-    /// - Parameter waitsForStalled: Whether to wait for stalled and unconfirmed nodes too. Otherwise one stall would fail a whole backlog.
-    func hasCapacity(at context: borrowing Context, waitsForStalled: Bool) -> Bool {
+    /// - Parameters:
+    ///   - waitsForStalled: Whether to wait for stalled and unconfirmed nodes too. Otherwise one stall would fail a whole backlog.
+    ///   - isRenewal: See ``Node/isFull(forRenewal:)``.
+    func hasCapacity(at context: borrowing Context, waitsForStalled: Bool, isRenewal: Bool = false) -> Bool {
         if !waitsForStalled, all.allSatisfy({ nodes[$0].waitingCount < nodes[$0].limit.size }) { return true }
         var free = NodeSet()
         var busy = NodeSet()
         for node in all {
-            let isFull = nodes[node].waitingCount >= nodes[node].limit.size
+            let isFull = nodes[node].isFull(forRenewal: isRenewal)
             switch nodes[node].availability(at: context).status {
             case .down, .alias: break
             case _ where nodes[node].awaitsReclaims(at: context):

@@ -307,10 +307,11 @@ extension Requests {
 
     /// Returns false if the backlog is empty, or the nodes have no capacity.
     private mutating func admitNext(effects: inout Effects) -> Bool {
-        guard !backlog.isEmpty, effects.nodes.hasCapacity(at: effects.context, waitsForStalled: true) else {
-            return false
-        }
-        switch backlog.admit(locks, at: effects.context) {
+        guard !backlog.isEmpty,
+            effects.nodes.hasCapacity(at: effects.context, waitsForStalled: true, isRenewal: backlog.hasRenewals)
+        else { return false }
+        let onlyRenewals = backlog.hasRenewals && !effects.nodes.hasCapacity(at: effects.context, waitsForStalled: true)
+        switch backlog.admit(locks, onlyRenewals: onlyRenewals, at: effects.context) {
         case .attempt(let index): beginAttempt(index, effects: &effects)
         case .renewal(let index): locks[index].sendRenewal(effects: &effects)
         case .none: break

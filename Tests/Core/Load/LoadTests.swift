@@ -517,6 +517,18 @@ struct LoadTests {
             #expect(script.unanswered(0).count == (reconnects ? 4 : 8))
         }
     }
+
+    @Test("Releases in flight hold back attempts, and not renewals")
+    func renewalsBesideReleases() {
+        play(nodes: 1, { $0.inFlightLimit = 4...4 }) { script in
+            let leases = (0..<10).map { script.acquire("\($0)") }
+            script.run()
+            for lease in leases.prefix(4) { script.release(lease) }
+            script.acquire("new")
+            for lease in leases.dropFirst(4) { script.extend(lease) }
+            #expect(script.unanswered(0).dropFirst(4).map(\.isExtension) == [true, true, true, true])
+        }
+    }
 }
 
 extension InFlightLimit {
