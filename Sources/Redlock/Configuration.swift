@@ -57,7 +57,8 @@ extension Redlock {
         /// How long each try to connect and sign in may take. Default 2 s; 1 ms to 1 minute. A SQL server gets at least 10 s.
         ///
         /// Requests of a new client wait for its first try, and the ``nodeTimeout`` begins after that. When connections
-        /// end, requests wait this long for the nodes to come back; when nodes hang, 3 s longer. After that they fail at the end of their own wait.
+        /// end or nodes hang, each request waits for one try and one late answer: on Redis 5 s by default. After twice that time of an outage,
+        /// requests fail at the end of their own wait.
         ///
         /// Keep it below the ``quarantine``: a holder whose try hangs cannot reach the next primary meanwhile.
         public var connectTimeout = Duration(Settings.standard.connectTimeout)

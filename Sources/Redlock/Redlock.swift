@@ -163,8 +163,8 @@ extension Redlock {
     /// cancellation. The function then throws `lost`, whatever `body` returned or threw. It does so too if the release finds the lock gone.
     ///
     /// A stall, a reconnect and a quarantine do not count towards `wait`, and cancellation ends them. On Redis by default, the answer comes at most
-    /// 11 s after `wait`: 5 s for nodes that hang, the ``Configuration/quarantine``, and one last attempt of 3 s. Once the nodes have hung
-    /// for 5 s, or have been away for the ``Configuration/connectTimeout``, calls fail at the end of `wait`.
+    /// 11 s after `wait`: 5 s for nodes that are away, the ``Configuration/quarantine``, and one last attempt of 3 s. Once an outage has lasted
+    /// for 10 s, calls fail at the end of `wait`. On overloaded nodes, the last attempt may first wait 2 s for capacity.
     ///
     /// `body` runs on the caller's actor, with the caller's task-local values, priority and executor preference. If the lease is over before
     /// `body` can start, because this process was paused, the function waits for the lock again until the same deadline.

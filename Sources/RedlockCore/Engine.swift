@@ -220,7 +220,7 @@ extension Engine {
 
     private mutating func advanceShutdown(effects: inout Effects) {
         if shutdown == .awaitingRequests, requests.locks.count == 0 {
-            shutdown = .awaitingWrites(until: effects.now + policy.shutdownGrace)
+            shutdown = .awaitingWrites(until: effects.now + policy.quorumWait)
         }
         guard case .awaitingWrites(let end) = shutdown, !effects.nodes.awaitsWrites(until: end, at: effects.context)
         else { return }

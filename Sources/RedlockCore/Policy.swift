@@ -23,14 +23,14 @@ package final class Policy: Sendable {
     /// An answer that takes longer shows an overload, and not just distance: 2 s by default. SQL servers and etcd get the whole patience,
     /// because a command waits there for the transaction before its own.
     let overloadDelay: Nanoseconds
-    /// For how long after a node has stalled requests wait for it: the rest of the patience and one reconnect, 4.5 s by default.
-    let stallWait: Nanoseconds
+    /// For how long a request or a shutdown waits for nodes that are away: one dial and one late answer, 5 s by default.
+    let quorumWait: Nanoseconds
+    /// For how long after a node has stopped answering it is expected back: 10 s by default. After that, requests do not wait for it.
+    let outageWindow: Nanoseconds
     /// How long a connection with unanswered commands may stay silent before it is closed: 5 s by default.
     package let silenceTimeout: Nanoseconds
     /// The longest ``Capabilities/shortestDialTimeout`` of the stores.
     package let slowDialAllowance: Nanoseconds
-    /// For how long after the last request a shutdown may wait for writes: one dial and one late answer, 5 s by default.
-    let shutdownGrace: Nanoseconds
 
     // MARK: Nodes that lose data
 
@@ -72,11 +72,11 @@ package final class Policy: Sendable {
         nodeTimeout = settings.nodeTimeout * stores.map(\.roundTrips).reduce(1, max)
         patience = Rules.patience(nodeTimeout: nodeTimeout)
         overloadDelay = min(max(patience * 2 / 3, nodeTimeout * 2), patience)
-        stallWait = patience - nodeTimeout + settings.connectTimeout
+        outageWindow = (settings.connectTimeout + patience) * 2
         // Closing a connection must not cut a reclaim short.
         silenceTimeout = max(settings.nodeTimeout * 10, QuarantineTimes.standard.shortest)
         slowDialAllowance = stores.map(\.shortestDialTimeout).reduce(.zero, max)
-        shutdownGrace = max(settings.connectTimeout, slowDialAllowance) + patience
+        quorumWait = max(settings.connectTimeout, slowDialAllowance) + patience
 
         // Safety needs these to be shorter than the quarantine, so they are fractions of it, and no other setting has a part in them.
         let reaction = settings.quarantineTimes.reaction

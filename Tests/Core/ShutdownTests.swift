@@ -276,7 +276,7 @@ struct ShutdownTests {
             while script.dials(0) == 1 { script.advance(to: script.nextDeadline) }
             script.connected(0)
             #expect(script.unanswered(0).map(\.isRelease) == [true] && !script.isClosed)
-            if answers { script.reply(0, .released) } else { script.advance(by: script.policy.shutdownGrace) }
+            if answers { script.reply(0, .released) } else { script.advance(by: script.policy.quorumWait) }
             #expect(script.isClosed)
         }
     }
@@ -288,7 +288,7 @@ struct ShutdownTests {
             script.advance(by: .milliseconds(500))
             script.disconnect(0)
             script.shutdown()
-            let end = script.now + script.policy.shutdownGrace
+            let end = script.now + script.policy.quorumWait
             while !script.isClosed, script.now < end {
                 script.advance(to: script.nextDeadline)
                 for node in 0..<2 where script.connection(node) != nil && !script.isUp(node) { script.connected(node) }

@@ -77,8 +77,9 @@ struct MeasurementTests {
     }
 
     @Test(
-        "For a rare job, an outage lasts from the first failed request to the last", arguments: [(10, 0.0), (30, 20)])
+        "For a rare job, an outage lasts from the first failed request to the last", arguments: [(10, 3.0), (30, 20)])
     func rareJob(downtime: Int, outage: Double) throws {
+        // The request at 10 s waits for the node until 13 s.
         let report = try run(
             "workload=job rate=1/10s work=1s wait=0s quarantine=off duration=60s",
             at: "3s kill node 1 for \(downtime)s", "43s kill node 1")

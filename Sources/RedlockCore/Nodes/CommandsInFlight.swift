@@ -16,14 +16,14 @@ struct CommandsInFlight: Sendable {
 
     /// A stalled node gets no new votes until it has answered the late ones. Releases are always sent, so they stall only a node that is
     /// silent. Otherwise a steady stream of releases would keep a slow node stalled.
-    private(set) var stalledSince: Instant?
+    private var stalledSince: Instant?
 
     var isStalled: Bool { stalledSince != nil }
     var count: Int { all.count }
     var commands: [PendingCommand] { (0..<count).map { all[$0] } }
 
-    /// Until when requests wait for the stall to end; nil if there is none.
-    func stallEnd(_ policy: Policy) -> Instant? { stalledSince.map { $0 + policy.stallWait } }
+    /// When a stalled node has stopped answering; nil if it is not stalled.
+    func outageStart(_ policy: Policy) -> Instant? { stalledSince.map { $0 - policy.nodeTimeout } }
 
     /// Whether the oldest command has timed out.
     var hasLate: Bool { timedOut > 0 }

@@ -122,7 +122,11 @@ extension Node {
         /// See ``NodeTrust/grantsCountFrom(for:at:)``.
         let trustedFrom: Instant
 
-        var grantsFrom: Instant { max(expectedBy, trustedFrom) }
+        /// From when a request expects the node to grant, if it can wait until `limit`. An outage may end at any moment, so it is worth a
+        /// part of the wait. A quarantine never ends early.
+        func grantsFrom(waitingUntil limit: Instant) -> Instant {
+            expectedBy == .distantFuture ? expectedBy : max(min(expectedBy, limit), trustedFrom)
+        }
     }
 
     /// Inlined, because every vote needs it, and a call copies the whole node.
@@ -145,9 +149,10 @@ extension Node {
         case .connected where trust.alias != nil:
             return result(.alias, expectedBy: .distantFuture)
         case .connected(let connection):
+            let outageStart = connection.unconfirmedSince ?? inFlight.outageStart(context.policy)
             let end =
-                connection.confirmationExpectedBy(queuedSince: queued.since, at: context)
-                ?? inFlight.stallEnd(context.policy)
+                connection.slowConfirmationEnd(queuedSince: queued.since, at: context)
+                ?? outageStart.map { $0 + context.policy.outageWindow }
             guard inFlight.isStalled else { return result(.ready, expectedBy: end) }
             let isSilent = inFlight.silentSince + context.policy.patience <= context.now
             return result(isSilent ? .silent : .stalled, expectedBy: end)
@@ -255,16 +260,13 @@ extension Node {
 
     /// Until when requests wait for a node whose connection or dial ends now.
     private func expectedBack(after kind: Outage, at context: borrowing Context) -> Instant {
-        let policy = context.policy
         guard kind != .denied else { return context.now }
         guard case .connecting(let dial, let downtime) = link else {
-            return inFlight.stallEnd(policy) ?? context.now + policy.connectTimeout
+            return (inFlight.outageStart(context.policy) ?? context.now) + context.policy.outageWindow
         }
-        // A dial that times out is like a stall, because a server that hangs for a moment cannot answer the handshake.
-        if dial.deadline <= context.now { return downtime?.expectedBack ?? dial.startedAt + policy.stallWait }
-        // A node that was never reached may have been down for long.
-        guard trust.memory.seen != nil || kind == .notReady else { return context.now }
-        return downtime?.expectedBack ?? dial.startedAt + policy.connectTimeout
+        // A node that was never reached may have been down for long, unless it is starting, or hangs and cannot answer the handshake.
+        guard trust.memory.seen != nil || kind == .notReady || dial.deadline <= context.now else { return context.now }
+        return downtime?.expectedBack ?? dial.startedAt + context.policy.outageWindow
     }
 
     private mutating func endConnection(reason: String, into batch: inout Batch) {

@@ -105,16 +105,25 @@ extension Nodes {
         }
     }
 
-    /// When an attempt can win again, after reconnects, quarantines and recoveries. It is now if one can, or if no end is expected.
-    func interruptionEnd(for workload: Workload, at context: borrowing Context) -> Instant {
-        func grantsFrom(_ node: Int) -> Instant { nodes[node].availability(for: workload, at: context).grantsFrom }
+    /// When an attempt can win again, after reconnects, quarantines and recoveries. It is now if one can, or if no end is expected
+    /// by the limit.
+    func interruptionEnd(for workload: Workload, limit: Instant, at context: borrowing Context) -> Instant {
+        func grantsFrom(_ node: Int) -> Instant {
+            nodes[node].availability(for: workload, at: context).grantsFrom(waitingUntil: limit)
+        }
         func canWin(at instant: Instant) -> Bool {
             grantQuorum(for: workload, at: instant, policy: context.policy).isMet(
                 byOnly: all.filter { grantsFrom($0) <= instant })
         }
         guard !canWin(at: context.now) else { return context.now }
         let changes = all.flatMap { [grantsFrom($0), nodes[$0].trust.memory.recoveryEnd(context.policy)] }
-        return changes.filter { (context.now ..< .distantFuture).contains($0) && canWin(at: $0) }.min() ?? context.now
+        return changes.filter { context.now <= $0 && $0 <= limit && canWin(at: $0) }.min() ?? context.now
+    }
+
+    /// Whether a quarantine, or for a job a recovery, has lasted beyond this instant.
+    func hasHadQuarantine(since instant: Instant, for workload: Workload, policy: Policy) -> Bool {
+        (workload == .job && instant < recoveryEnd)
+            || all.contains { quarantine(of: $0, for: workload, at: instant, policy: policy) != nil }
     }
 
     /// Whether an attempt or a renewal may begin: a quorum is below its in-flight limits, or waiting would not help.

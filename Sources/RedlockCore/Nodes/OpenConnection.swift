@@ -17,13 +17,10 @@ struct OpenConnection: Sendable {
         probedAt = dial.startedAt
     }
 
-    /// Until when requests wait for a confirmation ; nil if they need not wait.
+    /// The deadline of a confirmation for which commands have waited beyond the connect timeout, as they may on a SQL server.
     ///
     /// - Parameter queuedSince: When the oldest of the ``QueuedCommands`` came.
-    func confirmationExpectedBy(queuedSince: Instant, at context: borrowing Context) -> Instant? {
-        let connectTimeout = context.policy.connectTimeout
-        // A dial to a SQL server may outlast the attempt that waits for it.
-        if queuedSince + connectTimeout < context.now, let confirmationDial { return confirmationDial.deadline }
-        return unconfirmedSince.map { $0 + connectTimeout }
+    func slowConfirmationEnd(queuedSince: Instant, at context: borrowing Context) -> Instant? {
+        queuedSince + context.policy.connectTimeout < context.now ? confirmationDial?.deadline : nil
     }
 }

@@ -143,9 +143,9 @@ extension LockSession {
         }
         var refusal = refusal(reason, policy: effects.policy)
         refusal.explainRecovery(of: grantQuorum(effects).recovering, in: machine.attempt.tally, effects: effects)
-        updateInterruption(effects)
+        let interruptedUntil = updateInterruption(effects) ? interruption.end : .distantPast
         let isRetried = refusals.decideRetry(
-            of: machine.attempt, for: request, interruptedUntil: interruption.end, marking: &refusal,
+            of: machine.attempt, for: request, interruptedUntil: interruptedUntil, marking: &refusal,
             at: effects.context)
         refusal.explainPause(during: machine.attempt, ttl: request.ttl, at: effects.context)
         guard isRetried else {
@@ -248,9 +248,18 @@ extension LockSession {
         return state.updatePosition(of: id, after: refusal, effects: &effects)
     }
 
-    mutating func updateInterruption(_ effects: borrowing Effects) {
-        let end = effects.nodes.interruptionEnd(for: request.workload, at: effects.context)
+    /// Returns whether the request has time left to wait for the nodes.
+    @discardableResult
+    mutating func updateInterruption(_ effects: borrowing Effects) -> Bool {
+        let policy = effects.policy
+        var allowance = policy.quorumWait
+        if effects.nodes.hasHadQuarantine(since: requestedAt, for: request.workload, policy: policy) {
+            allowance = allowance + policy.times.length(after: .lostData, for: request.workload)
+        }
+        let limit = interruption.limit(for: request, allowance: allowance, at: effects.context)
+        let end = effects.nodes.interruptionEnd(for: request.workload, limit: limit, at: effects.context)
         interruption.update(&request, until: end, at: effects.context)
+        return effects.now <= limit
     }
 
     /// Notes that a node may be free. Returns whether to ask all nodes again.

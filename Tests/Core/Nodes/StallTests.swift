@@ -76,12 +76,13 @@ struct StallTests {
         arguments: [false, true])
     func wait(disconnects: Bool) {
         play(nodes: 1) { script in
-            let end = script.now + .seconds(5)
+            let end = script.now + script.policy.outageWindow
             for _ in 1...3 {
                 script.adminRequest(read)
                 script.advance(by: .milliseconds(400))
             }
             if disconnects { script.disconnect(0) }
+            script.advance(to: end - .seconds(1))
             #expect(script.session(of: script.acquire()).request.deadline == end)
         }
     }
@@ -96,16 +97,13 @@ struct StallTests {
         }
     }
 
-    @Test("The time that an attempt runs past its deadline counts towards the limit of interruptions")
+    @Test("The time that an attempt runs past its deadline counts towards the wait of its request")
     func overrun() {
-        let start = Instant(nanoseconds: 0)
-        var request = AcquireRequest(key: [1], ttl: .seconds(30), deadline: start)
-        var interruption = Interruption()
-        for second: Int64 in [0, 9] {
-            let context = Context(now: start + .seconds(second), policy: Policy(nodes: 1))
-            interruption.update(&request, until: context.now + .seconds(1), at: context)
+        play(nodes: 1) { script in
+            let lock = script.acquire()
+            script.advance(by: .seconds(5))
+            #expect(script.refusal(of: lock)?.reason == .unavailable)
         }
-        #expect(request.deadline == start + .seconds(1))
     }
 
     // MARK: Reclaims
@@ -164,6 +162,21 @@ struct StallTests {
             script[server: 0].record = nil
             script.advance(by: script.policy.probeInterval)
             #expect(script.unanswered(0).count == 100)
+        }
+    }
+
+    @Test("An attempt that fails after the wait for the nodes is over is the last one")
+    func lastAttempt() {
+        play(nodes: 1) { script in
+            script.adminRequest(read)
+            script.advance(by: script.policy.nodeTimeout)
+            let lock = script.acquire()
+            script.advance(by: .milliseconds(3_500))
+            script.reply(0, .missing)
+            script.advance(by: .seconds(2))
+            let attempts = script.machine(of: lock).attempt.number
+            script.reply(0, .error("OOM"))
+            #expect(script.refusal(of: lock)?.attempts == Int(attempts))
         }
     }
 }

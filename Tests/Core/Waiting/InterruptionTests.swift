@@ -51,15 +51,30 @@ struct InterruptionTests {
         }
     }
 
-    @Test("After the reconnect wait, requests fail at once")
-    func longOutage() {
+    @Test(
+        "A request waits for 5 s from its own start, and only in the first 10 s of an outage",
+        arguments: [(0, 5), (4, 5), (8, 2)] as [(Int64, Int64)])
+    func longOutage(start: Int64, wait: Int64) {
         play { script in
-            let early = script.acquire("a")
-            stayDown(script, for: .milliseconds(1_999))
-            #expect(script.refusal(of: early) == nil)
-            stayDown(script, for: .milliseconds(1))
-            #expect(script.refusal(of: early)?.reason == .unavailable)
+            stayDown(script, for: .seconds(start))
+            let lock = script.acquire("a")
+            stayDown(script, for: .seconds(wait) - Nanoseconds(1))
+            #expect(script.refusal(of: lock) == nil)
+            stayDown(script, for: Nanoseconds(1))
+            #expect(script.refusal(of: lock)?.reason == .unavailable)
+            stayDown(script, for: .seconds(10 - start - wait))
             #expect(script.refusal(of: script.acquire("b"))?.reason == .unavailable)
+        }
+    }
+
+    @Test("A request that has waited 4 s for a restart also waits for the quarantine")
+    func outageAndQuarantine() {
+        play { script in
+            let lock = script.acquire()
+            stayDown(script, for: .seconds(4))
+            script[server: 0] = Script.Server(name: "next")
+            script.run(for: .seconds(4))
+            #expect(script.wasGranted(lock))
         }
     }
 
@@ -142,6 +157,17 @@ struct InterruptionTests {
             script[server: 0].record = "node-0 1 lost-data 1700000001000"
             script.serve(0)
             #expect(script.session(of: locks[1]).request.deadline == script.now + .seconds(36))
+        }
+    }
+
+    @Test("A pause of this process does not use up the wait for the nodes")
+    func pause() {
+        play { script in
+            let lock = script.acquire()
+            script.pause(for: .seconds(6))
+            script.disconnect(0)
+            script.run(for: .seconds(1))
+            #expect(script.wasGranted(lock))
         }
     }
 }
