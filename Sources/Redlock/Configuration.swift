@@ -143,7 +143,7 @@ extension Redlock {
         /// times in the first second, and then up to twice a second, so cache a token for as long as it is valid.
         ///
         /// If the closure throws, its last result stays in use; without one, the connection fails with the error's text. After a
-        /// minute its task is cancelled.
+        /// minute its task is cancelled. If a call has not returned after 2 s, a reconnect makes another beside it, and the first success counts.
         public var credentials: (@Sendable (_ node: String) async throws -> Credentials?)?
 
         package private(set) var observers: [@Sendable (Event) -> Void] = []

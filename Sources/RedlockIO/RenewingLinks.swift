@@ -3,7 +3,8 @@ internal import RedlockPlatform
 
 /// Links whose credentials change. It fetches them with each new connection, and regularly for connections that stay.
 ///
-/// Only the first connection waits for that. Later ones try the last credentials, so that a source that hangs costs no lock.
+/// Only the first connection waits for that. Later ones try the last credentials, so that a source that hangs costs no lock. Those
+/// may have expired meanwhile, so *a node denies access only if it refuses credentials that have arrived since the last connection ended.*
 package final class RenewingLinks: NodeLinks {
     package enum Source: Sendable {
         case file(String, user: String?)
@@ -13,12 +14,20 @@ package final class RenewingLinks: NodeLinks {
     /// The time between two fetches for one node, and the longest time for one fetch.
     package static let interval = Nanoseconds.seconds(60)
 
+    /// After this time without a result, a dial begins another fetch beside the first. It doubles with each, so a round has five at most.
+    private static let firstPatience = Nanoseconds.seconds(2)
+
     private struct Node {
         let source: Source?
-        /// Counts the fetches, so that the result of one that took too long is dropped.
-        var fetches = 0
-        var isFetching = false
-        var task: Task<Void, Never>?
+        /// The fetches that run beside each other are a round. It ends with the first success, the last failure, or the interval.
+        var round = 0
+        var tasks: [Task<Void, Never>] = []
+        var failures = 0
+        /// Until when no further fetch begins; nil if none is under way.
+        var patienceEnd: Int64?
+        var wasOpen = false
+        /// Whether no fetch has succeeded since the last connection ended.
+        var isStale = false
         /// When to fetch again, in nanoseconds of the loop's time source; nil before the first dial.
         var due: Int64?
         var last: Secret?
@@ -28,6 +37,13 @@ package final class RenewingLinks: NodeLinks {
         var waiting: ((LinkEvent) -> Void)?
 
         func isDue(at now: Int64) -> Bool { (due ?? .max) <= now }
+
+        mutating func endFetches() {
+            round += 1
+            failures = 0
+            patienceEnd = nil
+            for task in exchange(&tasks, with: []) { task.cancel() }
+        }
     }
 
     private let links: any NodeLinks
@@ -51,13 +67,23 @@ package final class RenewingLinks: NodeLinks {
 
     package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
         guard nodes[node].source != nil else { return links.connect(node, handler) }
+        if exchange(&nodes[node].wasOpen, with: false) { nodes[node].isStale = true }
         if nodes[node].last != nil {
-            links.connect(node, handler)
+            open(node, handler)
         } else {
             nodes[node].waiting = handler
-            if nodes[node].isFetching { handler(.handshakeError("waiting for its credentials")) }
+            if nodes[node].patienceEnd != nil { handler(.handshakeError("waiting for its credentials")) }
         }
-        if !nodes[node].isFetching { fetch(node) }
+        refreshCredentials(of: node)
+    }
+
+    private func open(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
+        let isStale = nodes[node].isStale
+        links.connect(node) { [self] event in
+            if case .connected = event { nodes[node].wasOpen = true }
+            guard isStale, case .closed(let reason, kind: .denied) = event else { return handler(event) }
+            handler(.closed(reason: reason, kind: .notReady))
+        }
     }
 
     package func disconnect(_ node: Int, discardUnsent: Bool) {
@@ -71,18 +97,21 @@ package final class RenewingLinks: NodeLinks {
     }
 
     package func refreshCredentials(of node: Int) {
-        if nodes[node].source != nil, !nodes[node].isFetching { fetch(node) }
+        if nodes[node].source != nil, (nodes[node].patienceEnd ?? .min) <= loop.time.nanoseconds { fetch(node) }
     }
 
     package var deadline: Int64? { (nodes.compactMap(\.due) + [links.deadline].compactMap { $0 }).min() }
 
     package func handleTimer() {
-        for node in nodes.indices where nodes[node].isDue(at: loop.time.nanoseconds) { fetch(node) }
+        for node in nodes.indices where nodes[node].isDue(at: loop.time.nanoseconds) {
+            nodes[node].endFetches()
+            fetch(node)
+        }
         links.handleTimer()
     }
 
     package func close() {
-        for node in nodes { node.task?.cancel() }
+        for node in nodes.indices { nodes[node].endFetches() }
         nodes = nodes.map { Node(source: nil, reader: $0.reader) }
         links.close()
     }
@@ -102,40 +131,43 @@ extension RenewingLinks {
     private typealias Outcome = Result<Secret, any Error>
 
     private func fetch(_ node: Int) {
-        nodes[node].task.take()?.cancel()
-        nodes[node].fetches += 1
-        nodes[node].isFetching = true
-        nodes[node].due = loop.time.nanoseconds + interval.count
-        let number = nodes[node].fetches
+        let now = loop.time.nanoseconds
+        if nodes[node].patienceEnd == nil { nodes[node].due = now + interval.count }
+        nodes[node].patienceEnd = now + (Self.firstPatience.count << nodes[node].tasks.count)
+        let round = nodes[node].round
         switch nodes[node].source {
         case .file(let path, let user):
             nodes[node].reader.run(
                 { Outcome { try Secret(user: user, file: path) } },
                 or: { .failure(NodeAddress.ParseError(description: $0)) },
-                answer: { [weak self] in self?.finish($0, of: node, number: number) })
+                answer: { [weak self] in self?.finish($0, of: node, round: round) })
         case .closure(let closure):
             let links = UncheckedSendable(self)
-            nodes[node].task = Task.detached { [loop] in
+            let task = Task.detached { [loop] in
                 let outcome: Outcome
                 do { outcome = .success(try await closure()) } catch { outcome = .failure(error) }
-                loop.perform { links.content.finish(outcome, of: node, number: number) }
+                loop.perform { links.content.finish(outcome, of: node, round: round) }
             }
+            nodes[node].tasks.append(task)
         case nil: break
         }
     }
 
     /// An open connection outlives a fetch that fails.
-    private func finish(_ outcome: Outcome, of node: Int, number: Int) {
-        guard nodes[node].fetches == number else { return }
-        nodes[node].isFetching = false
-        nodes[node].task = nil
+    private func finish(_ outcome: Outcome, of node: Int, round: Int) {
+        guard nodes[node].source != nil, nodes[node].round == round else { return }
         switch outcome {
         case .success(let credentials):
+            nodes[node].endFetches()
+            nodes[node].isStale = false
             guard exchange(&nodes[node].last, with: credentials) != credentials else { return }
             links.use(credentials, at: node)
             followers?.use(credentials, at: node)
-            if let handler = nodes[node].waiting.take() { links.connect(node, handler) }
+            if let handler = nodes[node].waiting.take() { open(node, handler) }
         case .failure(let error):
+            nodes[node].failures += 1
+            guard nodes[node].failures >= nodes[node].tasks.count else { return }
+            nodes[node].endFetches()
             nodes[node].waiting.take()?(.closed(reason: "no credentials: \("\(error)".excerpt())", kind: .turnedAway))
         }
     }

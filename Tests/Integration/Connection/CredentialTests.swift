@@ -53,6 +53,47 @@ struct CredentialTests {
         await redlock.shutdown()
     }
 
+    @Test("A request waits for a new token after the old one is refused, even if the first fetch hangs")
+    func expiredToken() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        Self.setPassword("old", on: cluster.nodes[0])
+        let calls = Locked(0)
+        let (redlock, events) = try Redlock.observed(cluster.urls) {
+            $0.credentials = { _ in
+                let call = calls.withLock { exchange(&$0, with: $0 + 1) }
+                if call == 1 { try await Task.sleep(for: Self.ttl) }
+                return .init(user: "app", password: call == 0 ? "old" : "new")
+            }
+        }
+        await events.nodesConnected(1)
+        Self.setPassword("new", on: cluster.nodes[0])
+        cluster.nodes[0].command("CLIENT", "KILL", "USER", "app")
+        await events.wait { $0.reason.contains("WRONGPASS") }
+        try await redlock.withLock("resource") { _ in }
+        await redlock.shutdown()
+    }
+
+    @Test("A fetch that fails does not cancel an earlier one that is only slow")
+    func failureBesideSlowFetch() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let (laterCalls, signal) = AsyncStream<Void>.makeStream()
+        let isFirst = Locked(true)
+        let (redlock, events) = try Redlock.observed(cluster.urls) {
+            $0.connectTimeout = .seconds(1)
+            $0.credentials = { _ in
+                guard isFirst.withLock({ exchange(&$0, with: false) }) else {
+                    signal.yield()
+                    throw Unexpected()
+                }
+                // The third call shows that the failure of the second has been handled.
+                for await _ in laterCalls.prefix(2) {}
+                return nil
+            }
+        }
+        await events.nodesConnected(1)
+        await redlock.shutdown()
+    }
+
     #if PostgreSQL || MySQL
     @Test("A SQL server gets the new password with the next connection", arguments: SQLStore.allCases)
     func sql(on store: SQLStore) async throws {
