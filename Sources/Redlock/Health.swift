@@ -55,19 +55,14 @@ extension Redlock {
 }
 
 extension Driver {
-    fileprivate func health(refusing: NodeSet = NodeSet()) async -> Health {
+    fileprivate func health(trial: [AdminRequest.Answers]? = nil) async -> Health {
         let answering = Answering<Health>()
-        return await answering.wait { post(.health(refusing: refusing, answering)) }
+        return await answering.wait { post(.health(trial: trial, answering)) }
     }
 
     fileprivate func healthAfterTrialWrite() async -> Health {
         var trial = AdminRequest.trialWrite
         trial.nodes = await health().voting
-        let answers = await adminRequest(trial)
-        // The engine knows for how long a late node has been silent.
-        let refusing = NodeSet(first: answers.count).filter {
-            !answers[$0].isSuccess && answers[$0].failure != .timedOut
-        }
-        return await health(refusing: refusing)
+        return await health(trial: adminRequest(trial))
     }
 }

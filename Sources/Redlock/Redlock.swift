@@ -104,7 +104,7 @@ public final class Redlock: Sendable {
         hasChangingCredentials: Bool = false,
         configuration: Configuration,
         time: TimeSource = .machine,
-        links: (EventLoop, _ partition: Int) -> ClientLinks
+        links: (EventLoop, _ partition: Int) -> any NodeLinks
     ) throws(RedlockError) {
         try configuration.checkRanges()
         var settings = configuration.settings

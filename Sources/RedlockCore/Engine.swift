@@ -44,7 +44,7 @@ package struct Engine: Sendable {
     package var nextDeadline: Instant {
         mutating get {
             guard shutdown != .done else { return .distantFuture }
-            var next = min(min(requests.deadline, adminRequests.deadline), nodes.subscriptionsDeadline)
+            var next = min(min(requests.deadline, adminRequests.deadline), nodes.subscriptionsDeadline(policy))
             for node in nodes.all {
                 next = min(next, nodes.deadline(of: node, isHolding: requests.isHolding, policy: policy))
             }
@@ -111,7 +111,7 @@ extension Engine {
     private mutating func handle(_ input: Input, effects: inout Effects) {
         guard shutdown != .done else { return answerUnserved(input, effects: &effects) }
         switch input {
-        case .start: for node in effects.nodes.all { update(node, effects: &effects) { $0.dial(&$1) } }
+        case .start: for node in effects.nodes.all { update(node, effects: &effects) { $0.start(&$1) } }
         case .acquire(let lock, let request): requests.acquire(lock, request: request, effects: &effects)
         case .adopt(let lock, let request, let adoption):
             requests.adopt(lock, request: request, adoption: adoption, effects: &effects)
@@ -129,7 +129,7 @@ extension Engine {
         case .connected(let node, let connection, let handshake):
             update(node, effects: &effects) { $0.handleHandshake(handshake, on: connection, into: &$1) }
         case .handshakeError(let node, let connection, let text):
-            update(node, effects: &effects) { node, _ in node.recordHandshakeError(text, on: connection) }
+            update(node, effects: &effects) { node, _ in node.dialer.recordError(text, on: connection) }
         case .disconnected(let node, let connection, let reason, let kind):
             update(node, effects: &effects) {
                 $0.handleDisconnect(of: connection, reason: reason, kind: kind, into: &$1)
@@ -283,12 +283,21 @@ extension Engine {
         nodes.quarantine(of: node, for: workload, at: now, policy: policy)
     }
 
-    /// - Parameter refusing: The nodes that have refused an ``AdminRequest/trialWrite``.
-    package func health(at now: Instant, refusing: NodeSet = NodeSet()) -> Health {
-        // Requests sit out a short quarantine, so it is no outage.
+    /// - Parameter trial: The answers to an ``AdminRequest/trialWrite``, which takes the same path as an acquire. Without them, the result
+    ///   shows the nodes that are worth asking.
+    package func health(at now: Instant, trial: [AdminRequest.Answers]? = nil) -> Health {
+        // Requests wait until a short quarantine ends, so it is no outage.
         let soon = policy.quarantines ? now + policy.times.reaction : now
-        let voting = nodes.voting(by: soon, at: Context(now: now, policy: policy)).subtracting(refusing)
         let quorum = nodes.grantQuorum(for: .request, at: soon, policy: policy)
+        var voting = nodes.voting(by: soon, at: Context(now: now, policy: policy))
+        if let trial {
+            let accepting = voting.filter {
+                trial[$0].isSuccess && !nodes.unconfirmed(at: Context(now: trial[$0].at, policy: policy)).contains($0)
+            }
+            // The trial does not wait for a late minority, so it says nothing about those nodes.
+            let late = voting.filter { trial[$0].failure == .timedOut }
+            voting = policy.quorum.isMet(by: accepting) ? accepting.union(late) : accepting
+        }
         return Health(
             voting: voting, hasQuorum: quorum.isMet(byOnly: voting),
             spare: policy.quorum.spare(among: voting),
@@ -301,7 +310,7 @@ extension Engine {
     package mutating func dueParts(at now: Instant) -> [String] {
         var parts: [String] = []
         if requests.deadline <= now { parts.append("a lock") }
-        if nodes.subscriptionsDeadline <= now { parts.append("a subscription") }
+        if nodes.subscriptionsDeadline(policy) <= now { parts.append("a subscription") }
         for node in nodes.all where nodes.deadline(of: node, isHolding: requests.isHolding, policy: policy) <= now {
             parts.append("node \(node)")
         }

@@ -19,12 +19,18 @@ package struct ExtensionID: Hashable, Sendable {
     }
 }
 
-/// Names one connection to a node. A later connection has a higher number.
+/// Names one connection to a node. A later connection of the same role has a higher number.
 package struct ConnectionID: Hashable, Sendable {
-    package let number: UInt64
+    package enum Role: Sendable {
+        case commands, subscriptions
+    }
 
-    package init(number: UInt64) {
+    package let number: UInt64
+    package let role: Role
+
+    package init(number: UInt64, role: Role = .commands) {
         self.number = number
+        self.role = role
     }
 }
 

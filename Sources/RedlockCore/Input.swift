@@ -41,19 +41,18 @@ package enum Input: Sendable {
 
 /// What the engine asks the driver to do, in this order.
 package enum Directive: Sendable {
-    case connect(node: Int, ConnectionID)
+    /// Open a connection, and identify its server. See ``Dialer``.
+    case dial(node: Int, ConnectionID)
+    /// Close a dial, whether or not it has been answered.
+    case endDial(node: Int, ConnectionID)
+    /// From now on, send the node's commands on this dial, which has been answered.
+    case select(node: Int, ConnectionID)
     /// Close the connection. `discardUnsent`: drop bytes that have not left this machine. If they were sent later, they
     /// could set again what the next connection releases.
     case disconnect(node: Int, ConnectionID, discardUnsent: Bool)
     /// Send to these nodes now. The broadcast is over when the part of each awaited node is over.
     case broadcast(Command, to: NodeSet, id: BroadcastID, awaiting: NodeSet)
     case send(Command, to: Int)
-    /// Dial a connection that serves only for its handshake; see ``Confirmation``.
-    case beginConfirmation(node: Int, ConnectionID)
-    case endConfirmation(node: Int)
-    /// Dial a second connection, for subscriptions.
-    case listen(node: Int, ConnectionID)
-    case stopListening(node: Int, ConnectionID)
     /// Subscribe to the channel of this key on the subscription connection.
     case subscribe(key: [UInt8], node: Int)
     case unsubscribe(key: [UInt8], node: Int)

@@ -24,11 +24,11 @@ package final class Policy: Sendable {
     /// because a command waits there for the transaction before its own.
     let overloadDelay: Nanoseconds
     /// For how long a request or a shutdown waits for nodes that are away: one dial and one late answer, 5 s by default.
-    let quorumWait: Nanoseconds
+    package let quorumWait: Nanoseconds
     /// For how long after a node has stopped answering it is expected back: 10 s by default. After that, requests do not wait for it.
     let outageWindow: Nanoseconds
-    /// How long a connection with unanswered commands may stay silent before it is closed: 5 s by default.
-    package let silenceTimeout: Nanoseconds
+    /// How long a dial, or a connection with unanswered commands, may stay silent before it is closed: 30 s by default.
+    let silenceTimeout: Nanoseconds
     /// The longest ``Capabilities/shortestDialTimeout`` of the stores.
     package let slowDialAllowance: Nanoseconds
 
@@ -73,8 +73,7 @@ package final class Policy: Sendable {
         patience = Rules.patience(nodeTimeout: nodeTimeout)
         overloadDelay = min(max(patience * 2 / 3, nodeTimeout * 2), patience)
         outageWindow = (settings.connectTimeout + patience) * 2
-        // Closing a connection must not cut a reclaim short.
-        silenceTimeout = max(settings.nodeTimeout * 10, QuarantineTimes.standard.shortest)
+        silenceTimeout = max(.seconds(30), max(settings.nodeTimeout * 10, settings.connectTimeout))
         slowDialAllowance = stores.map(\.shortestDialTimeout).reduce(.zero, max)
         quorumWait = max(settings.connectTimeout, slowDialAllowance) + patience
 
@@ -86,6 +85,7 @@ package final class Policy: Sendable {
         longestAttempt = Rules.longestAttempt(settings)
     }
 
+    /// After this time without an answer, a dial is late; see ``Dialer``.
     package func dialTimeout(of node: Int) -> Nanoseconds { max(connectTimeout, stores[node].shortestDialTimeout) }
 
     /// After this much silence, a new connection that answers replaces the open one: 1 s by default. MySQL and etcd answer a new

@@ -33,6 +33,8 @@ final class EtcdLink {
         time = loop.time
     }
 
+    var client: HTTPClient { search.client }
+
     func close() {
         phase = .closed
         search.close()

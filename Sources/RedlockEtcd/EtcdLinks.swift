@@ -8,9 +8,7 @@ package final class EtcdLinks: NodeLinks {
     private struct Node {
         var address: NodeAddress
         let resolvers: [Resolver]
-        var link: EtcdLink?
-        /// Each link has its own. If a link has failed, its idle connections may be dead too.
-        var client: HTTPClient?
+        var links = LinkSet<EtcdLink>()
         var listener: EtcdListener?
     }
 
@@ -20,6 +18,8 @@ package final class EtcdLinks: NodeLinks {
     private let isReadOnlyClient: Bool
     private let listenerClient: HTTPClient
     private var nodes: [Node]
+    /// The clients of links that have ended in this iteration of the loop.
+    private var retired: [HTTPClient] = []
     /// Whether something was taken that ``flush()`` has not passed on.
     private var isUnflushed = false
 
@@ -52,27 +52,37 @@ package final class EtcdLinks: NodeLinks {
 
     // MARK: Opening and closing
 
-    package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
+    package func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (LinkEvent) -> Void) {
+        // Each link has its own client. If a link has failed, its idle connections may be dead too.
         let client = HTTPClient(loop: loop)
-        exchange(&nodes[node].client, with: client)?.close()
         let search = EtcdSearch(client, for: nodes[node].address, resolvers: nodes[node].resolvers)
         let link = EtcdLink(search, loop: loop, handler: handler)
-        nodes[node].link = link
+        nodes[node].links.add(link, as: id)
         link.open(timeLimit: timeLimit, isReadOnlyClient: isReadOnlyClient)
     }
 
+    package func select(_ node: Int, id: ConnectionID) { nodes[node].links.select(id) }
+
     /// A shutdown has waited for the releases, so nothing is left to send.
-    package func disconnect(_ node: Int, discardUnsent: Bool) { nodes[node].link?.close() }
+    package func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool) {
+        guard let link = nodes[node].links.remove(id) else { return }
+        link.close()
+        // This may be a callback of the client, which must not be closed in it.
+        retired.append(link.client)
+        loop.perform { [links = UncheckedSendable(self)] in
+            for client in exchange(&links.content.retired, with: []) { client.close() }
+        }
+    }
 
     package func use(_ credentials: Secret, at node: Int) {
         nodes[node].address.use(credentials)
-        nodes[node].link?.session?.use(nodes[node].address)
+        nodes[node].links.current?.session?.use(nodes[node].address)
     }
 
     package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
         let address = nodes[node].address
         let session =
-            nodes[node].link?.session.map { EtcdSession(listenerClient, beside: $0) }
+            nodes[node].links.current?.session.map { EtcdSession(listenerClient, beside: $0) }
             ?? EtcdSession(listenerClient, to: address, member: address.endpoint)
         let listener = EtcdListener(session, handler: handler)
         nodes[node].listener = listener
@@ -85,21 +95,21 @@ package final class EtcdLinks: NodeLinks {
     }
 
     package func close() {
+        for client in clients + exchange(&retired, with: []) { client.close() }
         for node in nodes.indices {
-            nodes[node].link = nil
+            nodes[node].links = LinkSet()
             nodes[node].listener = nil
         }
-        for client in clients { client.close() }
     }
 
-    private var clients: [HTTPClient] { nodes.compactMap(\.client) + [listenerClient] }
+    private var clients: [HTTPClient] { nodes.flatMap(\.links.all).map(\.client) + [listenerClient] }
 
     // MARK: Sending
 
     package func send(_ command: Command, to nodes: NodeSet) {
         isUnflushed = true
         let script = EtcdScript(command, label: label)
-        for node in nodes { self.nodes[node].link?.take(script) }
+        for node in nodes { self.nodes[node].links.current?.take(script) }
     }
 
     package func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
@@ -112,14 +122,17 @@ package final class EtcdLinks: NodeLinks {
         repeat {
             isUnflushed = false
             for node in nodes.indices {
-                nodes[node].link?.flush()
+                nodes[node].links.current?.flush()
                 nodes[node].listener?.flush()
             }
             for client in clients { client.work() }
-        } while isUnflushed || clients.contains(where: \.isDue) || nodes.contains(where: { $0.link?.hasWork == true })
+        } while isUnflushed || clients.contains(where: \.isDue)
+            || nodes.contains(where: { $0.links.current?.hasWork == true })
     }
 
     /// ``flush()`` does what is due then.
-    package var deadline: Int64? { (clients.compactMap(\.deadline) + nodes.compactMap { $0.link?.deadline }).min() }
+    package var deadline: Int64? {
+        (clients.compactMap(\.deadline) + nodes.compactMap { $0.links.current?.deadline }).min()
+    }
 }
 #endif

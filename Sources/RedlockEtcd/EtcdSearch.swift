@@ -18,7 +18,7 @@ final class EtcdSearch {
         }
     }
 
-    private let client: HTTPClient
+    let client: HTTPClient
     private let address: NodeAddress
     private let resolvers: [Resolver]
     private var sessions: [EtcdSession] = []

@@ -3,6 +3,8 @@ internal import RedlockPlatform
 
 /// One link to one node, on a loop of its own, for a thread that waits for each event.
 package final class BlockingLink: @unchecked Sendable {
+    private static let id = ConnectionID(number: 1)
+
     private let loop: EventLoop
     /// Used on the event loop only.
     private let links: any NodeLinks
@@ -23,9 +25,10 @@ package final class BlockingLink: @unchecked Sendable {
         loop.perform {
             let keep: (LinkEvent) -> Void = { event in self.events.update { $0.append(event) } }
             // As for a client, the link for subscriptions follows the one for commands.
-            self.links.connect(0) { event in
-                guard isListener, case .connected = event else { return keep(event) }
-                self.links.listen(0, keep)
+            self.links.connect(0, id: Self.id) { event in
+                guard case .connected = event else { return keep(event) }
+                self.links.select(0, id: Self.id)
+                if isListener { self.links.listen(0, keep) } else { keep(event) }
             }
         }
     }
@@ -51,7 +54,7 @@ package final class BlockingLink: @unchecked Sendable {
 
     package func end() {
         loop.perform {
-            self.links.disconnect(0, discardUnsent: true)
+            self.links.disconnect(0, id: Self.id, discardUnsent: true)
             self.links.stopListening(0)
             self.links.close()
             self.loop.stop()

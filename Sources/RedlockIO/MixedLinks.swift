@@ -33,10 +33,14 @@ package final class MixedLinks: NodeLinks {
 
     private subscript(node: Int) -> any NodeLinks { parts[partOfNode[node]].links }
 
-    package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) { self[node].connect(node, handler) }
+    package func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (LinkEvent) -> Void) {
+        self[node].connect(node, id: id, handler)
+    }
 
-    package func disconnect(_ node: Int, discardUnsent: Bool) {
-        self[node].disconnect(node, discardUnsent: discardUnsent)
+    package func select(_ node: Int, id: ConnectionID) { self[node].select(node, id: id) }
+
+    package func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool) {
+        self[node].disconnect(node, id: id, discardUnsent: discardUnsent)
     }
 
     package func use(_ credentials: Secret, at node: Int) { self[node].use(credentials, at: node) }

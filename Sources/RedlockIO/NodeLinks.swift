@@ -17,25 +17,25 @@ package enum LinkEvent {
 /// The links to all nodes of a lock: the seam between the driver, which knows no store, and a store.
 ///
 /// A link takes commands in order and answers them in the same order. It opens with a handshake and ends with one last
-/// event. Bytes, TLS, statements and batches are details of the link. Each node has a link for commands, and a second
-/// one for subscriptions while clients wait.
+/// event. Bytes, TLS, statements and batches are details of the link. Each node has a link for commands, a second
+/// one for subscriptions while clients wait, and a few dials that may become the link for commands.
 ///
 /// Call all methods on the event loop; handlers are called there too. A handler may be called before the
 /// method that caused the event returns. Nodes are numbered as in the configuration.
 package protocol NodeLinks: AnyObject {
-    /// Starts to open the link for commands. Commands that were taken for an earlier link are dropped.
-    func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void)
+    /// Starts to open a link, beside those that the node has.
+    func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (LinkEvent) -> Void)
 
-    /// Ends the link for commands without an event.
+    /// Makes an open link the link for commands. Commands that were taken for an earlier link are dropped.
+    func select(_ node: Int, id: ConnectionID)
+
+    /// Ends a link without an event, and forgets it. Call it also for a link that has ended by itself.
     ///
     /// - Parameter discardUnsent: Whether to drop commands that have not left this machine, so that they never arrive.
-    func disconnect(_ node: Int, discardUnsent: Bool)
+    func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool)
 
     /// Signs in with these credentials from now on. A store that can do so signs in again on the open link for commands.
     func use(_ credentials: Secret, at node: Int)
-
-    /// Fetches new credentials if they can change, because the node has refused the present ones on another link.
-    func refreshCredentials(of node: Int)
 
     /// Starts to open the link for subscriptions.
     func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void)
@@ -61,7 +61,6 @@ package protocol NodeLinks: AnyObject {
 
 extension NodeLinks {
     package func use(_ credentials: Secret, at node: Int) {}
-    package func refreshCredentials(of node: Int) {}
     package var deadline: Int64? { nil }
     package func handleTimer() {}
 }

@@ -25,7 +25,7 @@ package final class RenewingLinks: NodeLinks {
         var failures = 0
         /// Until when no further fetch begins; nil if none is under way.
         var patienceEnd: Int64?
-        var wasOpen = false
+        var selected: ConnectionID?
         /// Whether no fetch has succeeded since the last connection ended.
         var isStale = false
         /// When to fetch again, in nanoseconds of the loop's time source; nil before the first dial.
@@ -33,8 +33,8 @@ package final class RenewingLinks: NodeLinks {
         var last: Secret?
         /// Reads the file.
         let reader: BlockingWork<Outcome>
-        /// The handler of the dial that waits for credentials.
-        var waiting: ((LinkEvent) -> Void)?
+        /// The latest dial, if it waits for credentials.
+        var waiting: (id: ConnectionID, handler: (LinkEvent) -> Void)?
 
         func isDue(at now: Int64) -> Bool { (due ?? .max) <= now }
 
@@ -47,47 +47,55 @@ package final class RenewingLinks: NodeLinks {
     }
 
     private let links: any NodeLinks
-    /// More links to the same nodes. They sign in with the last credentials, and cause no fetch.
-    private let followers: (any NodeLinks)?
     private let loop: EventLoop
     private let interval: Nanoseconds
     private var nodes: [Node]
 
     /// - Parameter sources: For each node; nil if its credentials never change.
     package init(
-        _ links: any NodeLinks, followers: (any NodeLinks)? = nil, sources: [Source?], loop: EventLoop,
+        _ links: any NodeLinks, sources: [Source?], loop: EventLoop,
         interval: Nanoseconds = interval
     ) {
         self.links = links
-        self.followers = followers
         self.loop = loop
         self.interval = interval
-        nodes = sources.map { Node(source: $0, reader: BlockingWork(loop: loop, threads: 1)) }
+        nodes = sources.map { Node(source: $0, reader: BlockingWork(loop: loop)) }
     }
 
-    package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
-        guard nodes[node].source != nil else { return links.connect(node, handler) }
-        if exchange(&nodes[node].wasOpen, with: false) { nodes[node].isStale = true }
+    package func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (LinkEvent) -> Void) {
+        guard nodes[node].source != nil else { return links.connect(node, id: id, handler) }
         if nodes[node].last != nil {
-            open(node, handler)
+            open(node, id: id, handler)
         } else {
-            nodes[node].waiting = handler
+            nodes[node].waiting = (id, handler)
             if nodes[node].patienceEnd != nil { handler(.handshakeError("waiting for its credentials")) }
         }
-        refreshCredentials(of: node)
+        // Confirmations are frequent, so they cause a fetch only if they are denied.
+        if nodes[node].selected == nil { refreshCredentials(of: node) }
     }
 
-    private func open(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
+    private func open(_ node: Int, id: ConnectionID, _ handler: @escaping (LinkEvent) -> Void) {
         let isStale = nodes[node].isStale
-        links.connect(node) { [self] event in
-            if case .connected = event { nodes[node].wasOpen = true }
-            guard isStale, case .closed(let reason, kind: .denied) = event else { return handler(event) }
-            handler(.closed(reason: reason, kind: .notReady))
+        let isConfirmation = nodes[node].selected != nil
+        links.connect(node, id: id) { [self] event in
+            guard case .closed(let reason, kind: .denied) = event else { return handler(event) }
+            if isConfirmation { refreshCredentials(of: node) }
+            handler(.closed(reason: reason, kind: isStale ? .notReady : .denied))
         }
     }
 
-    package func disconnect(_ node: Int, discardUnsent: Bool) {
-        if nodes[node].waiting.take() == nil { links.disconnect(node, discardUnsent: discardUnsent) }
+    package func select(_ node: Int, id: ConnectionID) {
+        nodes[node].selected = id
+        links.select(node, id: id)
+    }
+
+    package func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool) {
+        if nodes[node].waiting?.id == id { nodes[node].waiting = nil }
+        if nodes[node].selected == id {
+            nodes[node].selected = nil
+            nodes[node].isStale = true
+        }
+        links.disconnect(node, id: id, discardUnsent: discardUnsent)
     }
 
     /// Nothing waits for this link. So it does not wait for a closure either: if it is refused, the next dial has the result.
@@ -96,7 +104,7 @@ package final class RenewingLinks: NodeLinks {
         links.listen(node, handler)
     }
 
-    package func refreshCredentials(of node: Int) {
+    private func refreshCredentials(of node: Int) {
         if nodes[node].source != nil, (nodes[node].patienceEnd ?? .min) <= loop.time.nanoseconds { fetch(node) }
     }
 
@@ -162,13 +170,13 @@ extension RenewingLinks {
             nodes[node].isStale = false
             guard exchange(&nodes[node].last, with: credentials) != credentials else { return }
             links.use(credentials, at: node)
-            followers?.use(credentials, at: node)
-            if let handler = nodes[node].waiting.take() { open(node, handler) }
+            if let dial = nodes[node].waiting.take() { open(node, id: dial.id, dial.handler) }
         case .failure(let error):
             nodes[node].failures += 1
             guard nodes[node].failures >= nodes[node].tasks.count else { return }
             nodes[node].endFetches()
-            nodes[node].waiting.take()?(.closed(reason: "no credentials: \("\(error)".excerpt())", kind: .turnedAway))
+            nodes[node].waiting.take()?.handler(
+                .closed(reason: "no credentials: \("\(error)".excerpt())", kind: .turnedAway))
         }
     }
 }

@@ -8,7 +8,7 @@ package struct Resolver {
 
     package init(_ endpoint: NodeAddress.Endpoint, loop: EventLoop) {
         self.endpoint = endpoint
-        lookups = BlockingWork(loop: loop, threads: 1)
+        lookups = BlockingWork(loop: loop)
     }
 
     /// Answers at once for addresses and paths, and later for names. A new call replaces an earlier one that was not

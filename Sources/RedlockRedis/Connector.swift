@@ -6,7 +6,8 @@ final class Connector {
     fileprivate let settings: TLSSettings?
     let tls: TLSConnector?
     fileprivate let resolver: Resolver
-    private var lookups = 0
+    /// How many connections to the endpoint have begun before this one.
+    fileprivate var turn = 0
 
     fileprivate init(for address: NodeAddress, loop: EventLoop) {
         endpoint = address.endpoint
@@ -17,12 +18,10 @@ final class Connector {
 
     /// Each answer begins with another address of the host, so that one that never answers does not hide the others.
     func resolve(_ answer: @escaping (Resolver.Outcome) -> Void) {
-        let number = lookups
-        lookups += 1
-        resolver.resolve { outcome in
+        resolver.resolve { [turn] outcome in
             answer(
                 outcome.map { addresses in
-                    let first = number % max(addresses.count, 1)
+                    let first = turn % max(addresses.count, 1)
                     return Array(addresses[first...] + addresses[..<first])
                 })
         }
@@ -36,12 +35,17 @@ final class Connectors {
 
     let loop: EventLoop
     private var idle: [Connector] = []
+    private var turns: [NodeAddress.Endpoint: Int] = [:]
 
     init(loop: EventLoop) { self.loop = loop }
 
     func take(for address: NodeAddress) -> Connector {
         let index = idle.lastIndex { $0.endpoint == address.endpoint && $0.settings == address.tls }
-        return index.map { idle.remove(at: $0) } ?? Connector(for: address, loop: loop)
+        let connector = index.map { idle.remove(at: $0) } ?? Connector(for: address, loop: loop)
+        if turns.count > Self.maximumIdle { turns = [:] }
+        connector.turn = turns[address.endpoint, default: 0]
+        turns[address.endpoint] = connector.turn + 1
+        return connector
     }
 
     func putBack(_ connector: Connector) {

@@ -38,8 +38,7 @@ final class RedisLink {
         self.handler = handler
         switch address.topology {
         case .sentinel(let name, _):
-            let onSwitch = purpose == .locks ? handleSwitch : nil
-            find(by: SentinelLookup(of: name, at: address, known: known, onSwitch: onSwitch), keys: keys)
+            find(by: SentinelLookup(of: name, at: address, known: known), keys: keys)
         case .single where !known.isCluster:
             open(at: address, keys: keys)
         case .single, .cluster:
@@ -78,7 +77,8 @@ final class RedisLink {
         }
     }
 
-    private func handleSwitch(to primary: NodeAddress.Endpoint) {
+    /// Ends the link if a Sentinel has announced another primary.
+    func handleSwitch(to primary: NodeAddress.Endpoint) {
         guard let servers, primary != servers.primary.endpoint else { return }
         fail(LinkFailure("a Sentinel names \(primary) as the new primary", kind: .notReady))
     }

@@ -5,8 +5,6 @@ package import RedlockIO
 package final class RedisLinks: NodeLinks {
     package enum Purpose {
         case locks
-        /// The links are only opened and closed.
-        case confirmations
         /// Opening a link writes nothing.
         case reading
     }
@@ -14,7 +12,7 @@ package final class RedisLinks: NodeLinks {
     private struct Node {
         var address: NodeAddress
         let known: KnownServers
-        var link: RedisLink?
+        var links = LinkSet<RedisLink>()
         var listener: NodeConnection?
     }
 
@@ -30,11 +28,9 @@ package final class RedisLinks: NodeLinks {
     /// The nodes with bytes that were written past the send buffer.
     private var unflushed = NodeSet()
 
-    /// - Parameters:
-    ///   - knownServers: One for each node. Several sets of links may share them.
-    ///   - checksRecord: Whether answers pass a ``RecordCheck``.
+    /// - Parameter checksRecord: Whether answers pass a ``RecordCheck``.
     package init(
-        to addresses: [NodeAddress], knownServers: [KnownServers], identity: ClientIdentity = .anonymous,
+        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,
         keys: KeySpace = KeySpace(), for purpose: Purpose = .locks, checksRecord: Bool = false
     ) {
         self.checksRecord = checksRecord
@@ -42,12 +38,17 @@ package final class RedisLinks: NodeLinks {
         self.keys = keys
         self.purpose = purpose
         sendBuffer = SendBuffer(label: identity.label, keys: keys)
-        nodes = zip(addresses, knownServers).map { Node(address: $0, known: $1) }
+        nodes = addresses.map { Node(address: $0, known: KnownServers(loop: loop)) }
+        for node in nodes.indices where purpose == .locks {
+            nodes[node].known.onSwitch = { [unowned self] primary in
+                for link in nodes[node].links.all { link.handleSwitch(to: primary) }
+            }
+        }
     }
 
     /// Where the open link of a node has led; nil if it leads to the single server of the URL.
     package func location(of node: Int) -> (servers: Servers, keys: KeySpace)? {
-        guard let link = nodes[node].link, let servers = link.servers, let keys = link.connection?.keys else {
+        guard let link = nodes[node].links.current, let servers = link.servers, let keys = link.connection?.keys else {
             return nil
         }
         return (servers, keys)
@@ -55,13 +56,11 @@ package final class RedisLinks: NodeLinks {
 
     // MARK: Opening and closing
 
-    package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
+    package func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (LinkEvent) -> Void) {
         let known = nodes[node].known
         let link = RedisLink(to: nodes[node].address, keys: keys, known: known, for: purpose) {
             [self] server, keys, handler in
-            sendBuffer.drop(node)
-            if keys.isOnCluster { clusters.insert(node) }
-            return NodeConnection(
+            NodeConnection(
                 to: signingIn(server, as: node), keys: keys, by: known.connectors, identity: identity,
                 checksRecord: checksRecord,
                 addressOfMember: { [self] endpoint in
@@ -69,20 +68,27 @@ package final class RedisLinks: NodeLinks {
                         endpoint, hostName: known.members.first { $0.endpoint == endpoint }?.hostName)
                 }, onFailedBatch: { [self] in sendBuffer.refusingBatches.insert(node) }, handler: handler)
         }
-        nodes[node].link = link
+        nodes[node].links.add(link, as: id)
         link.open { [self] event in
             scripts.observe(event, of: node)
             handler(event)
         }
     }
 
-    package func disconnect(_ node: Int, discardUnsent: Bool) {
-        nodes[node].link.take()?.close(discardUnsent: discardUnsent)
+    package func select(_ node: Int, id: ConnectionID) {
+        nodes[node].links.select(id)
+        sendBuffer.drop(node)
+        scripts.forget(node)
+        if nodes[node].links.current?.connection?.keys.isOnCluster == true { clusters.insert(node) }
+    }
+
+    package func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool) {
+        nodes[node].links.remove(id)?.close(discardUnsent: discardUnsent)
     }
 
     package func use(_ credentials: Secret, at node: Int) {
         nodes[node].address.use(credentials)
-        nodes[node].link?.connection?.signInAgain(with: credentials)
+        nodes[node].links.current?.connection?.signInAgain(with: credentials)
     }
 
     /// The address of a server, with the credentials that the node has now.
@@ -95,7 +101,7 @@ package final class RedisLinks: NodeLinks {
 
     /// Subscribes on the server that gets the commands.
     package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
-        let commands = nodes[node].link?.connection
+        let commands = nodes[node].links.current?.connection
         let server = signingIn(commands?.address ?? nodes[node].address, as: node)
         let listener = NodeConnection(
             to: server, keys: commands?.keys ?? keys, by: nodes[node].known.connectors, identity: identity,
@@ -110,7 +116,7 @@ package final class RedisLinks: NodeLinks {
 
     package func close() {
         for node in nodes.indices {
-            nodes[node].link = nil
+            nodes[node].links = LinkSet()
             nodes[node].listener = nil
             nodes[node].known.close()
         }
@@ -122,7 +128,7 @@ package final class RedisLinks: NodeLinks {
         let command = scripts.prepare(command, for: targets)
         sendBuffer.add(command, for: targets.subtracting(clusters))
         for node in targets.intersection(clusters) {
-            nodes[node].link?.connection?.take(command)
+            nodes[node].links.current?.connection?.take(command)
             unflushed.insert(node)
         }
     }
@@ -138,8 +144,8 @@ package final class RedisLinks: NodeLinks {
             // One check for exclusive access, and not two for each node.
             let nodes = nodes
             let others = exchange(&unflushed, with: NodeSet())
-            let written = sendBuffer.handOut { nodes[$0].link?.connection?.take($1, of: $2) }
-            for node in written.union(others) { nodes[node].link?.connection?.flush() }
+            let written = sendBuffer.handOut { nodes[$0].links.current?.connection?.take($1, of: $2) }
+            for node in written.union(others) { nodes[node].links.current?.connection?.flush() }
             for node in others { nodes[node].listener?.flush() }
         }
     }

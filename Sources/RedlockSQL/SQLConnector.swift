@@ -17,28 +17,34 @@ struct DialFailure: Error, Hashable {
 let tcpConnectTimeout: Int32 = 2_000
 
 /// Connects to one server on another thread: the client libraries block while they look up names and read files.
-struct SQLConnector<Handle> {
+final class SQLConnector<Handle> {
     typealias Outcome = Result<Handle, DialFailure>
 
-    /// A dial to a server that hangs lasts for ``SQLTable/timeoutSeconds``. Later dials must not wait for it: the address may have moved.
+    /// A dial cannot be interrupted, so its thread may outlive it. More dials fail at once.
     private static var threads: Int { 8 }
 
-    private let dials: BlockingWork<Outcome>
+    private let loop: EventLoop
+    private var running = 0
     private let connect: @Sendable (NodeAddress) throws(DialFailure) -> Handle
 
     init(loop: EventLoop, connect: @escaping @Sendable (NodeAddress) throws(DialFailure) -> Handle) {
-        dials = BlockingWork(loop: loop, threads: Self.threads)
+        self.loop = loop
         self.connect = connect
     }
 
-    /// Answers in a later iteration of the event loop. A new call replaces an earlier one that was not answered.
+    /// Answers on the event loop, even if the caller has given up.
     func dial(_ address: NodeAddress, _ answer: @escaping (Outcome) -> Void) {
-        dials.run(
+        guard running < Self.threads else {
+            return answer(.failure(DialFailure("\(running) earlier connection attempts still hang")))
+        }
+        running += 1
+        BlockingWork(loop: loop).run(
             { [connect] in Outcome { () throws(DialFailure) in try connect(address) } },
             or: { .failure(DialFailure($0)) },
-            answer: answer)
+            answer: { [self] in
+                running -= 1
+                answer($0)
+            })
     }
 
-    /// Drops the connection that is being made.
-    func cancel() { dials.cancel() }
 }

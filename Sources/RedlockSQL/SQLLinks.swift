@@ -12,8 +12,7 @@ package final class SQLLinks: NodeLinks {
 
     private struct Node {
         var server: SQLServer
-        var listenerServer: SQLServer
-        var link: SQLLink?
+        var links = LinkSet<SQLLink>()
         var listener: SQLLink?
         var subscriptions = 0
         /// Asks the listener for releases, if it cannot subscribe to them.
@@ -22,21 +21,17 @@ package final class SQLLinks: NodeLinks {
 
     private let loop: EventLoop
     private let label: String
-    private let areForConfirmation: Bool
     private var nodes: [Node]
 
     /// - Parameter addresses: Those of other stores are never used.
     package init(
-        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,
-        areForConfirmation: Bool = false
+        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous
     ) {
-        self.areForConfirmation = areForConfirmation
         self.loop = loop
         label = identity.label
         nodes = addresses.map {
             Node(
-                server: SQLServer($0, name: identity.connectionName, loop: loop),
-                listenerServer: SQLServer($0, name: identity.connectionName, loop: loop))
+                server: SQLServer($0, name: identity.connectionName, loop: loop))
         }
     }
 
@@ -53,31 +48,33 @@ package final class SQLLinks: NodeLinks {
 
     // MARK: Opening and closing
 
-    private func link(to server: SQLServer, _ handler: @escaping (LinkEvent) -> Void) -> SQLLink {
+    private func link(to server: SQLServer, isForConfirmation: Bool = false, _ handler: @escaping (LinkEvent) -> Void)
+        -> SQLLink
+    {
         SQLLink(
-            loop: loop, by: { server.connection(loop, isForConfirmation: areForConfirmation, $0) }, handler: handler)
+            loop: loop, by: { server.connection(loop, isForConfirmation: isForConfirmation, $0) }, handler: handler)
     }
 
     package func use(_ credentials: Secret, at node: Int) {
         nodes[node].server.address.use(credentials)
-        nodes[node].listenerServer.address.use(credentials)
     }
 
-    package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
-        let link = link(to: nodes[node].server, handler)
-        nodes[node].link = link
+    package func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (LinkEvent) -> Void) {
+        let link = link(to: nodes[node].server, isForConfirmation: nodes[node].links.current != nil, handler)
+        nodes[node].links.add(link, as: id)
         link.open()
     }
 
-    package func disconnect(_ node: Int, discardUnsent: Bool) {
-        nodes[node].link?.close(discardUnsent: discardUnsent)
-        nodes[node].link = nil
+    package func select(_ node: Int, id: ConnectionID) { nodes[node].links.select(id) }
+
+    package func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool) {
+        nodes[node].links.remove(id)?.close(discardUnsent: discardUnsent)
     }
 
     package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
-        let canListen = nodes[node].link?.canListen ?? nodes[node].server.store.capabilities.hasChannels
+        let canListen = nodes[node].links.current?.canListen ?? nodes[node].server.store.capabilities.hasChannels
         let poller = canListen ? nil : SQLPoller(handler: handler)
-        let listener = link(to: nodes[node].listenerServer, poller?.handle ?? { handler($0.ofListener) })
+        let listener = link(to: nodes[node].server, poller?.handle ?? { handler($0.ofListener) })
         nodes[node].listener = listener
         nodes[node].poller = poller
         nodes[node].subscriptions = 0
@@ -92,7 +89,7 @@ package final class SQLLinks: NodeLinks {
 
     package func close() {
         for node in nodes.indices {
-            nodes[node].link = nil
+            nodes[node].links = LinkSet()
             nodes[node].listener = nil
             nodes[node].poller = nil
         }
@@ -104,7 +101,7 @@ package final class SQLLinks: NodeLinks {
         for node in nodes {
             if command.setsKey { self.nodes[node].poller?.assumeHeld(command.key) }
             let server = self.nodes[node].server
-            self.nodes[node].link?.take(SQLScript(command, of: server.store.capabilities, label: label))
+            self.nodes[node].links.current?.take(SQLScript(command, of: server.store.capabilities, label: label))
         }
     }
 
@@ -120,12 +117,14 @@ package final class SQLLinks: NodeLinks {
 
     package func flush() {
         // Answers may come at once, and lead to more commands for a node that has been flushed already.
-        repeat { flushEach() } while nodes.contains(where: { $0.link?.hasWork == true || $0.listener?.hasWork == true })
+        repeat {
+            flushEach()
+        } while nodes.contains(where: { $0.links.current?.hasWork == true || $0.listener?.hasWork == true })
     }
 
     private func flushEach() {
         for node in nodes.indices {
-            nodes[node].link?.flush()
+            nodes[node].links.current?.flush()
             for script in nodes[node].poller?.questions(at: loop.time.nanoseconds) ?? [] {
                 nodes[node].listener?.take(script)
             }

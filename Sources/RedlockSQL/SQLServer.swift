@@ -13,7 +13,6 @@ struct SQLServer {
         "another session has locked the row or the table for too long; if it is a backup, leave the table redlock out of it"
 
     var address: NodeAddress
-    // For connections of one kind: there is one at a time.
     #if PostgreSQL
     private let postgreSQL: SQLConnector<PostgreSQLHandle>
     #endif

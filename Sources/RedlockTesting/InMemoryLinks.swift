@@ -17,21 +17,23 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         /// The server that it was opened to.
         let run: Int
         var isOpen = false
+        var selectedAs: ConnectionID?
         /// Requests without an answer, oldest first, and when each is due.
         var requests: [(request: Request, due: Int64)] = []
     }
 
-    private enum Kind: Int, CaseIterable {
+    private enum Kind: Hashable, Comparable {
         case commands
         case subscriptions
+        case dial(number: UInt64)
     }
 
     private let shared: InMemoryNodes
     private let loop: EventLoop
     /// The number of this client's label.
     private let client: UInt32
-    /// Two for each node, by ``index(_:kind:)``.
-    private var links: [Link?]
+    /// For each node.
+    private var links: [[Kind: Link]]
     /// Whether a request waits for its time.
     private var isAnyDelayed = false
     /// Nodes with requests that ``flush()`` has not served yet.
@@ -40,7 +42,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     init(to nodes: InMemoryNodes, loop: EventLoop, label: String) {
         shared = nodes
         self.loop = loop
-        links = Array(repeating: nil, count: nodes.count * Kind.allCases.count)
+        links = Array(repeating: [:], count: nodes.count)
         client = nodes.state.withLock { $0.number(of: label) }
         nodes.state.withLock { state in
             state.links.removeAll { $0.links == nil }
@@ -48,26 +50,27 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         }
     }
 
-    private func index(_ node: Int, kind: Kind) -> Int { node * Kind.allCases.count + kind.rawValue }
-
-    private var allNodes: Range<Int> { 0..<links.count / Kind.allCases.count }
-
     /// Serves all links again, because a node has changed. Any thread may call it.
     func nodesChanged() {
         loop.perform { [weak self] in
             guard let self else { return }
-            for node in self.allNodes { self.serve(node) }
+            for node in self.links.indices { self.serve(node) }
         }
     }
 
     // MARK: Opening and closing
 
-    func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
-        open(node, kind: .commands, handler)
+    func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (LinkEvent) -> Void) {
+        open(node, kind: .dial(number: id.number), handler)
     }
 
-    func disconnect(_ node: Int, discardUnsent: Bool) {
-        links[index(node, kind: .commands)] = nil
+    func select(_ node: Int, id: ConnectionID) {
+        links[node][.commands] = links[node].removeValue(forKey: .dial(number: id.number))
+        links[node][.commands]?.selectedAs = id
+    }
+
+    func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool) {
+        links[node][links[node][.commands]?.selectedAs == id ? .commands : .dial(number: id.number)] = nil
     }
 
     func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
@@ -75,7 +78,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     }
 
     func stopListening(_ node: Int) {
-        links[index(node, kind: .subscriptions)] = nil
+        links[node][.subscriptions] = nil
         unsubscribeAll(node)
     }
 
@@ -87,7 +90,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         var link = Link(handler: handler, run: run)
         link.requests.append((.shakeHands, shared.time.nanoseconds + delay))
         isAnyDelayed = isAnyDelayed || delay > 0
-        links[index(node, kind: kind)] = link
+        links[node][kind] = link
         touched.insert(node)
     }
 
@@ -103,8 +106,8 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     }
 
     private func add(_ request: Request, node: Int, kind: Kind) {
-        guard links[index(node, kind: kind)]?.isOpen == true else { return }
-        links[index(node, kind: kind)]?.requests.append((request, .min))
+        guard links[node][kind]?.isOpen == true else { return }
+        links[node][kind]?.requests.append((request, .min))
         touched.insert(node)
     }
 
@@ -118,7 +121,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
             }
             for (node, result) in zip(nodes, results) {
                 deliver(result, node: node, kind: .commands)
-                serve(node, kind: .subscriptions)
+                serveOthers(node)
             }
         }
     }
@@ -127,29 +130,35 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         guard isAnyDelayed else { return nil }
         // A node that hangs is not waited for: `nodesChanged()` is called when it resumes.
         let hanging = shared.state.withLock { $0.nodes.map(\.hangs) }
-        let waiting = allNodes.filter { !hanging[$0] }
-            .flatMap { node in Kind.allCases.map { links[index(node, kind: $0)] } }
-            .compactMap { $0?.requests.first?.due }.filter { $0 > .min }
+        let waiting = links.indices.filter { !hanging[$0] }
+            .flatMap { links[$0].values }
+            .compactMap { $0.requests.first?.due }.filter { $0 > .min }
         isAnyDelayed = !waiting.isEmpty || hanging.contains(true)
         return waiting.min()
     }
 
     func handleTimer() {
-        for node in allNodes { serve(node) }
+        for node in links.indices { serve(node) }
     }
 
     func close() {
-        for index in links.indices { links[index] = nil }
+        for index in links.indices { links[index] = [:] }
     }
 
     // MARK: Serving
 
     private func serve(_ node: Int) {
-        for kind in Kind.allCases { serve(node, kind: kind) }
+        // The commands come first, so that a dial does not replace a connection that was about to answer.
+        serve(node, kind: .commands)
+        serveOthers(node)
+    }
+
+    private func serveOthers(_ node: Int) {
+        for kind in links[node].keys.filter({ $0 != .commands }).sorted() { serve(node, kind: kind) }
     }
 
     private func serve(_ node: Int, kind: Kind) {
-        guard links[index(node, kind: kind)] != nil else { return }
+        guard links[node][kind] != nil else { return }
         deliver(shared.state.withLock { execute(node, kind: kind, state: &$0) }, node: node, kind: kind)
     }
 
@@ -165,16 +174,15 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
 
     /// Has the node execute what is due; nil if there is no link.
     private func execute(_ node: Int, kind: Kind, state: inout InMemoryNodes.State) -> Output? {
-        let place = index(node, kind: kind)
-        guard links[place] != nil else { return nil }
+        guard links[node][kind] != nil else { return nil }
         var output = Output(hasWaiters: !state.waiters.isEmpty)
-        output.isOver = !state.nodes[node].isRunning || state.nodes[node].run != links[place]!.run
+        output.isOver = !state.nodes[node].isRunning || state.nodes[node].run != links[node][kind]!.run
         guard !output.isOver, !state.nodes[node].hangs else { return output }
         // The time is read under the lock. An earlier reading would look like a clock that was set back, which ends queue entries.
         let now = shared.now
         // The requests are moved out of the link and back, so that the array is not copied.
         var requests: [(request: Request, due: Int64)] = []
-        swap(&requests, &links[place]!.requests)
+        swap(&requests, &links[node][kind]!.requests)
         var answered = 0
         output.answers.reserveCapacity(requests.count)
         let delay = state.nodes[node].delay
@@ -210,7 +218,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
             answered += 1
         }
         requests.removeFirst(answered)
-        swap(&requests, &links[place]!.requests)
+        swap(&requests, &links[node][kind]!.requests)
         return output
     }
 
@@ -219,8 +227,8 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         defer { if output.hasWaiters { shared.checkWaiters() } }
         if output.isOver { return end(node, kind: kind) }
         if let handshake = output.handshake { handleHandshake(node, kind: kind, handshake: handshake) }
-        if !output.answers.isEmpty { links[index(node, kind: kind)]?.handler(.answers(output.answers)) }
-        if !output.pushes.isEmpty { links[index(node, kind: kind)]?.handler(.pushes(output.pushes)) }
+        if !output.answers.isEmpty { links[node][kind]?.handler(.answers(output.answers)) }
+        if !output.pushes.isEmpty { links[node][kind]?.handler(.pushes(output.pushes)) }
         for (message, name, listeners) in output.messages {
             for listener in listeners {
                 listener.deliver(.message(message, key: name), from: node)
@@ -229,13 +237,13 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     }
 
     private func handleHandshake(_ node: Int, kind: Kind, handshake: Handshake) {
-        links[index(node, kind: kind)]?.isOpen = true
-        links[index(node, kind: kind)]?.handler(.connected(handshake))
+        links[node][kind]?.isOpen = true
+        links[node][kind]?.handler(.connected(handshake))
     }
 
     private func end(_ node: Int, kind: Kind) {
-        guard let link = links[index(node, kind: kind)] else { return }
-        links[index(node, kind: kind)] = nil
+        guard let link = links[node][kind] else { return }
+        links[node][kind] = nil
         if kind == .subscriptions { unsubscribeAll(node) }
         link.handler(.closed(reason: "the node closed the connection", kind: .unreachable))
     }
@@ -243,7 +251,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     /// Delivers a published message. Any thread may call it.
     private func deliver(_ push: Push, from node: Int) {
         loop.perform { [weak self] in
-            guard let self, let link = self.links[self.index(node, kind: .subscriptions)], link.isOpen else { return }
+            guard let self, let link = self.links[node][.subscriptions], link.isOpen else { return }
             link.handler(.pushes([push]))
         }
     }
@@ -300,7 +308,7 @@ extension Redlock {
         let names = nodes.map(\.name)
         try self.init(nodes: names, databases: names, configuration: configuration, time: nodes.time) {
             loop, _ in
-            (InMemoryLinks(to: nodes, loop: loop, label: configuration.holder.identity.label), nil)
+            InMemoryLinks(to: nodes, loop: loop, label: configuration.holder.identity.label)
         }
     }
 

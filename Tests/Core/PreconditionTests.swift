@@ -28,7 +28,7 @@ struct PreconditionTests {
         }
         all["a node has one subscription connection"] = {
             for _ in 1...2 {
-                $0.listener.begin($0.node.newDial(at: $0.batch.now, timeout: .seconds(1)), into: &$0.batch)
+                $0.listener.dial(&$0.batch)
             }
         }
         all["the node is not connected"] = { _ = $0.node.connection }

@@ -93,7 +93,7 @@ struct ProgressTests {
         play(nodes: 1) { script in
             script.acquire(wait: .seconds(60))
             script.refuse(0)
-            script.pause(until: script.engine.nodes.subscriptionsDeadline)
+            script.pause(until: script.engine.nodes.subscriptionsDeadline(script.policy))
             #expect(script.engineDueParts.contains("a subscription"))
         }
     }

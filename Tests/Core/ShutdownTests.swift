@@ -273,8 +273,10 @@ struct ShutdownTests {
             script.advance(by: script.policy.nodeTimeout)
             #expect(script.isClosed == isPipelined)
             guard !isPipelined else { return }
-            while script.dials(0) == 1 { script.advance(to: script.nextDeadline) }
-            script.connected(0)
+            script.advance(by: .seconds(1))
+            script.answerConfirmation(0)
+            script.advance(by: .seconds(1))
+            script.answerConfirmation(0)
             #expect(script.unanswered(0).map(\.isRelease) == [true] && !script.isClosed)
             if answers { script.reply(0, .released) } else { script.advance(by: script.policy.quorumWait) }
             #expect(script.isClosed)

@@ -4,14 +4,20 @@ internal import RedlockNodeModel
 // Connections to nodes: dialling, sending, and what arrives.
 
 extension Clients {
-    /// Opens a connection from the client to a node.
-    func dial(
-        _ client: Int, nodeOfClient: Int, id: ConnectionID, for role: Connection.Role, network: inout Network,
-        timeline: inout Timeline
-    ) {
-        network.dial(
-            client, node: processes[client].view[nodeOfClient], nodeOfClient: nodeOfClient, id: id, for: role,
-            timeline: &timeline)
+    /// The place of a connection that the client has open.
+    private func index(of id: ConnectionID, client: Int, nodeOfClient: Int, in network: Network) -> Int? {
+        network.links[network.link(client, node: processes[client].view[nodeOfClient])].open.first {
+            network.connections[$0].id == id
+        }
+    }
+
+    /// Makes an answered dial the connection for commands.
+    func select(_ id: ConnectionID, client: Int, nodeOfClient: Int, network: inout Network, timeline: inout Timeline) {
+        let index = index(of: id, client: client, nodeOfClient: nodeOfClient, in: network)!
+        let connection = network.connections[index]
+        network.links[network.link(of: index)].connection = index
+        timeline.record(
+            .met(client: client, node: connection.node, connection.handshake!, connection: connection.serial))
     }
 
     func send(
@@ -33,16 +39,6 @@ extension Clients {
         )
     }
 
-    /// Closes the client's connection for commands.
-    func hangUp(_ client: Int, nodeOfClient: Int, network: inout Network, timeline: inout Timeline) {
-        let node = processes[client].view[nodeOfClient]
-        let link = network.link(client, node: node)
-        guard network.links[link].connection >= 0 else { return }
-        network.closeByClient(network.links[link].connection, timeline: &timeline)
-        network.links[link].connection = -1
-        timeline.record(.connectionEnded(client: client, node: node))
-    }
-
     func subscribe(
         _ isWanted: Bool, key: [UInt8], client: Int, nodeOfClient: Int, network: inout Network,
         timeline: inout Timeline
@@ -53,15 +49,19 @@ extension Clients {
         network.send(.subscribe(isWanted, resource: SimulatedNode.resource(of: key)), over: index, timeline: &timeline)
     }
 
-    /// Closes the client's connection for subscriptions, or for a confirmation. Later messages over it are dropped.
-    func hangUp(
-        _ role: Connection.Role, client: Int, nodeOfClient: Int, network: inout Network,
-        timeline: inout Timeline
-    ) {
-        let link = network.link(client, node: processes[client].view[nodeOfClient])
-        guard network.links[link][role] >= 0 else { return }
-        network.closeByClient(network.links[link][role], timeline: &timeline)
-        network.links[link][role] = -1
+    /// Closes a connection or a dial. Later messages over it are dropped.
+    func hangUp(_ id: ConnectionID, client: Int, nodeOfClient: Int, network: inout Network, timeline: inout Timeline) {
+        guard let index = index(of: id, client: client, nodeOfClient: nodeOfClient, in: network) else { return }
+        forget(index, network: &network, timeline: &timeline)
+        network.closeByClient(index, timeline: &timeline)
+    }
+
+    private func forget(_ index: Int, network: inout Network, timeline: inout Timeline) {
+        let link = network.link(of: index)
+        network.links[link].forget(index)
+        let connection = network.connections[index]
+        guard connection.id.role == .commands, network.links[link].connection < 0 else { return }
+        timeline.record(.connectionEnded(client: connection.client, node: connection.node))
     }
 }
 
@@ -102,12 +102,7 @@ extension Clients {
         let nodeOfClient = network.connections[index].nodeOfClient
         switch message {
         case .connected(let handshake):
-            if network.connections[index].role == .commands {
-                timeline.record(
-                    .met(
-                        client: client, node: node, handshake,
-                        connection: network.connections[index].serial))
-            }
+            network.connections[index].handshake = handshake
             feed(.connected(node: nodeOfClient, id, handshake), to: client, network: &network, timeline: &timeline)
         case .reply(let reply):
             var replies = [reply]
@@ -129,10 +124,7 @@ extension Clients {
             feed(.pushed(node: nodeOfClient, id, push), to: client, network: &network, timeline: &timeline)
         case .closed(let reason):
             let isRefused = reason == Connection.refusal
-            let link = network.link(of: index)
-            let role = network.connections[index].role
-            network.links[link][role] = -1
-            if role == .commands { timeline.record(.connectionEnded(client: client, node: node)) }
+            forget(index, network: &network, timeline: &timeline)
             network.free(index)
             feed(
                 .disconnected(node: nodeOfClient, id, reason: reason, kind: isRefused ? .refused : .unreachable),

@@ -47,10 +47,13 @@ extension Clients {
         _ directive: Directive, client: Int, network: inout Network, timeline: inout Timeline
     ) {
         switch directive {
-        case .connect(let node, let connection):
-            dial(client, nodeOfClient: node, id: connection, for: .commands, network: &network, timeline: &timeline)
+        case .dial(let node, let id):
+            network.dial(client, node: processes[client].view[node], nodeOfClient: node, id: id, timeline: &timeline)
+        case .select(let node, let id):
+            select(id, client: client, nodeOfClient: node, network: &network, timeline: &timeline)
         // The worst case: everything that was sent had left the client's machine, and arrives.
-        case .disconnect(let node, _, _): hangUp(client, nodeOfClient: node, network: &network, timeline: &timeline)
+        case .disconnect(let node, let id, _), .endDial(let node, let id):
+            hangUp(id, client: client, nodeOfClient: node, network: &network, timeline: &timeline)
         case .broadcast(let command, let targets, _, let awaiting):
             processes[client].votes.inFlight += awaiting.count
             if case .raise = command.verb {
@@ -60,15 +63,6 @@ extension Clients {
             for node in targets {
                 send(command, from: client, to: node, attempt: attempt, network: &network, timeline: &timeline)
             }
-        case .listen(let node, let connection):
-            dial(
-                client, nodeOfClient: node, id: connection, for: .subscriptions, network: &network, timeline: &timeline)
-        case .stopListening(let node, _):
-            hangUp(.subscriptions, client: client, nodeOfClient: node, network: &network, timeline: &timeline)
-        case .beginConfirmation(let node, let connection):
-            dial(client, nodeOfClient: node, id: connection, for: .confirmation, network: &network, timeline: &timeline)
-        case .endConfirmation(let node):
-            hangUp(.confirmation, client: client, nodeOfClient: node, network: &network, timeline: &timeline)
         case .subscribe(let key, let node):
             subscribe(true, key: key, client: client, nodeOfClient: node, network: &network, timeline: &timeline)
         case .unsubscribe(let key, let node):

@@ -152,9 +152,10 @@ extension Clients {
 
     private mutating func hangUpAll(_ client: Int, network: inout Network, timeline: inout Timeline) {
         for node in processes[client].view.indices {
-            hangUp(client, nodeOfClient: node, network: &network, timeline: &timeline)
-            for role in [Connection.Role.subscriptions, .confirmation] {
-                hangUp(role, client: client, nodeOfClient: node, network: &network, timeline: &timeline)
+            for index in network.links[network.link(client, node: processes[client].view[node])].open {
+                hangUp(
+                    network.connections[index].id, client: client, nodeOfClient: node, network: &network,
+                    timeline: &timeline)
             }
         }
     }

@@ -27,14 +27,12 @@ extension Directive {
     var words: String {
         func list(_ nodes: NodeSet) -> String { nodes.map { String($0 + 1) }.joined(separator: " ") }
         return switch self {
-        case .connect(let node, _): "connect \(node: node)"
+        case .dial(let node, let id): "dial \(node: node) for \(id.role)"
+        case .endDial(let node, _): "end a dial to \(node: node)"
+        case .select(let node, _): "connect \(node: node)"
         case .disconnect(let node, _, _): "disconnect \(node: node)"
         case .broadcast(let command, let targets, _, _): "\(command.words) to \(list(targets))"
         case .send(let command, let node): "\(command.words) to \(node: node)"
-        case .listen(let node, _): "listen to \(node: node)"
-        case .stopListening(let node, _): "stop listening to \(node: node)"
-        case .beginConfirmation(let node, _): "confirm \(node: node)"
-        case .endConfirmation(let node): "stop confirming \(node: node)"
         case .subscribe(_, let node): "subscribe at \(node: node)"
         case .unsubscribe(_, let node): "unsubscribe at \(node: node)"
         case .endParts(let votes): "\(votes.count) votes are over"

@@ -162,9 +162,10 @@ extension Cluster {
         }
     }
 
-    /// A client takes note of a loss of data only on its connection for commands.
+    /// A client takes note of a loss of data only on a connection for commands.
     private func record(_ handshake: Handshake, over connection: Connection, timeline: inout Timeline) {
-        guard connection.role == .commands, !connection.isClosedByClient, case .success(let facts) = handshake.primary
+        guard connection.id.role == .commands, !connection.isClosedByClient,
+            case .success(let facts) = handshake.primary
         else { return }
         timeline.record(.identified(node: connection.node, to: connection.client, facts))
     }
@@ -221,7 +222,7 @@ extension Cluster {
     /// Resets a connection. Some of the data under way arrives, the rest is lost.
     private mutating func cut(_ index: Int, link: Int, network: inout Network, timeline: inout Timeline) {
         guard index >= 0, !network.connections[index].isClosedByNode else { return }
-        timeline.mark(network.connections[index].role == .subscriptions ? .subscriptionLost : .connectionReset)
+        timeline.mark(network.connections[index].id.role == .subscriptions ? .subscriptionLost : .connectionReset)
         let node = network.connections[index].node
         let random = network.random[link].next()
         let replies = network.connections[index].toClient.messages.count

@@ -2,9 +2,6 @@ import RedlockCore
 
 /// One TCP connection between a client and a node: two queues that always keep their order.
 struct Connection: Sendable {
-    enum Role: Sendable {
-        case commands, subscriptions, confirmation
-    }
 
     enum ToNode: Sendable {
         /// The dial and the handshake. The node answers only if its process runs.
@@ -80,7 +77,8 @@ struct Connection: Sendable {
     var incarnation: UInt32?
     /// The node's record, as the last handshake or probe on this connection has read it.
     var record: String?
-    var role = Role.commands
+    /// The answer to the dial, once the client has it.
+    var handshake: Handshake?
     /// The resources whose channels it is subscribed to.
     var subscriptions: Set<Int> = []
     var isClosedByClient = false
@@ -104,8 +102,8 @@ struct Link: Sendable {
     var connection = -1
     /// The current connection for subscriptions; -1 for none.
     var listener = -1
-    /// The current connection for a confirmation; -1 for none.
-    var confirmation = -1
+    /// All connections that the client has open, including its dials.
+    var open: [Int] = []
     /// The shortest delay, one way, in nanoseconds.
     var delay: Int64
     /// How many partitions block each direction.
@@ -117,15 +115,10 @@ struct Link: Sendable {
     var extraDelay: Int64 = 0
     var loss: Int64 = 0
 
-    subscript(role: Connection.Role) -> Int {
-        get { role == .commands ? connection : role == .subscriptions ? listener : confirmation }
-        set {
-            switch role {
-            case .commands: connection = newValue
-            case .subscriptions: listener = newValue
-            case .confirmation: confirmation = newValue
-            }
-        }
+    mutating func forget(_ index: Int) {
+        open.removeAll { $0 == index }
+        if connection == index { connection = -1 }
+        if listener == index { listener = -1 }
     }
 }
 

@@ -103,7 +103,7 @@ extension Network {
 extension Network {
     /// Makes a connection from the client to a node, and sends the handshake over it.
     mutating func dial(
-        _ client: Int, node: Int, nodeOfClient: Int, id: ConnectionID, for role: Connection.Role,
+        _ client: Int, node: Int, nodeOfClient: Int, id: ConnectionID,
         timeline: inout Timeline
     ) {
         let index: Int
@@ -120,8 +120,8 @@ extension Network {
         connections[index].nodeOfClient = nodeOfClient
         connections[index].id = id
         connections[index].serial = connectionCount
-        connections[index].role = role
-        links[link(client, node: node)][role] = index
+        links[link(client, node: node)].open.append(index)
+        if id.role == .subscriptions { links[link(client, node: node)].listener = index }
         send(.hello, over: index, timeline: &timeline)
     }
 

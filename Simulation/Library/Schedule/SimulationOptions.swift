@@ -172,7 +172,7 @@ package struct SimulationOptions: Hashable, Sendable {
 
     /// The longest time until the library has noticed a dead connection and has a new one: silence, dial, and back-off.
     var reconnectBound: Int64 {
-        policy.silenceTimeout.count + 2 * longestDial + Self.milliseconds(2_000)
+        connectTimeout + patience + 2 * longestDial + Self.milliseconds(2_000)
     }
 
     /// For how long a caller waits for late nodes.

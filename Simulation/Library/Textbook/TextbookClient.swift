@@ -50,7 +50,8 @@ struct TextbookClient {
         case .extend(let id, _, _): update(id) { $0.extend(at: now) }
         case .release(let id): update(id) { $0.release() }
         case .cancel(let id): update(id) { $0.giveUp(.cancelled) }
-        case .connected(let node, _, _):
+        case .connected(let node, let id, _):
+            directives.append(.select(node: node, id))
             links[node].isReady = true
             directives += links[node].pending.map { .send($0.command, to: node) }
         case .answers(let node, _, let answers):
@@ -96,7 +97,7 @@ struct TextbookClient {
         serial += 1
         let connection = ConnectionID(number: UInt64(serial))
         links[node].connection = connection
-        directives.append(.connect(node: node, connection))
+        directives.append(.dial(node: node, connection))
     }
 
     private mutating func close(_ node: Int) {

@@ -19,7 +19,7 @@ final class Driver: @unchecked Sendable {
         /// The last reference to a lease is gone.
         case drop(LockID)
         case adminRequest(AdminRequest, Answering<[AdminRequest.Answers]>)
-        case health(refusing: NodeSet, Answering<Health>)
+        case health(trial: [AdminRequest.Answers]?, Answering<Health>)
         case pause(Pause)
         case cancelPause(Pause)
         /// The first observer was added, or the last one removed.
@@ -73,7 +73,6 @@ final class Driver: @unchecked Sendable {
     /// The nodes' names in messages.
     let nodes: [String]
     private let links: any NodeLinks
-    private let confirmations: (any NodeLinks)?
     private var engine: Engine
     private var wallClock: WallClockBesideBoot
     private let random = BufferedRandom()
@@ -110,9 +109,9 @@ final class Driver: @unchecked Sendable {
 
     /// - Parameter nodes: The nodes' names in messages, in the order of the links.
     init(
-        _ links: ClientLinks, nodes: [String], loop: EventLoop, policy: Policy, observers: Observers
+        _ links: any NodeLinks, nodes: [String], loop: EventLoop, policy: Policy, observers: Observers
     ) {
-        (self.links, confirmations) = links
+        self.links = links
         self.nodes = nodes
         self.loop = loop
         clock = MonotonicClock(loop.time)
@@ -199,8 +198,8 @@ extension Driver {
             let id = AdminRequestID(number: adminRequestCount)
             adminRequests[id] = caller
             return .adminRequest(id, adminRequest)
-        case .health(let refusing, let caller):
-            caller.answer(health(refusing: refusing))
+        case .health(let trial, let caller):
+            caller.answer(health(trial: trial))
             return nil
         case .pause(let pause):
             pauses.add(pause)
@@ -221,8 +220,8 @@ extension Driver {
         }
     }
 
-    private func health(refusing: NodeSet) -> RedlockCore.Health {
-        var health = engine.health(at: clock.now(), refusing: refusing)
+    private func health(trial: [AdminRequest.Answers]?) -> RedlockCore.Health {
+        var health = engine.health(at: clock.now(), trial: trial)
         // Between two terms, a call of `lead` has neither a lease nor a request. It counts as waiting.
         health.waiting = max(health.waiting, candidates.withLock { $0 } - health.leases)
         return health
@@ -319,28 +318,24 @@ extension Driver {
 extension Driver {
     private func carryOut(_ directive: Directive) {
         switch directive {
-        case .connect(let node, let connection):
-            links.connect(node, handler(node, id: connection))
-        case .disconnect(let node, _, let discardUnsent):
+        case .dial(let node, let id):
+            switch id.role {
+            case .commands: links.connect(node, id: id, handler(node, id: id))
+            case .subscriptions: links.listen(node, handler(node, id: id))
+            }
+        case .endDial(let node, let id):
+            // An orderly end, because servers log a reset.
+            disconnect(node, id: id, discardUnsent: false)
+        case .select(let node, let id):
+            links.select(node, id: id)
+        case .disconnect(let node, let id, let discardUnsent):
             if !discardUnsent { links.flush() }
-            links.disconnect(node, discardUnsent: discardUnsent)
+            disconnect(node, id: id, discardUnsent: discardUnsent)
         case .broadcast(let command, let targets, _, let awaiting):
             for _ in awaiting { votesInFlight.enter() }
             links.send(command, to: targets)
         case .send(let command, let node):
             links.send(command, to: NodeSet(node))
-        case .beginConfirmation(let node, let connection):
-            confirmations?.connect(node) { [self] event in
-                if case .closed(_, kind: .denied) = event { links.refreshCredentials(of: node) }
-                handler(node, id: connection)(event)
-            }
-        case .endConfirmation(let node):
-            // An orderly end, because servers log a reset.
-            confirmations?.disconnect(node, discardUnsent: false)
-        case .listen(let node, let connection):
-            links.listen(node, handler(node, id: connection))
-        case .stopListening(let node, _):
-            links.stopListening(node)
         case .subscribe(let key, let node):
             links.subscribe(true, to: key, at: node)
         case .unsubscribe(let key, let node):
@@ -358,6 +353,13 @@ extension Driver {
         }
     }
 
+    private func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool) {
+        switch id.role {
+        case .commands: links.disconnect(node, id: id, discardUnsent: discardUnsent)
+        case .subscriptions: links.stopListening(node)
+        }
+    }
+
     private func handler(_ node: Int, id: ConnectionID) -> (LinkEvent) -> Void {
         { [self] event in
             switch event {
@@ -367,7 +369,9 @@ extension Driver {
             case .pushes(let pushes):
                 for push in pushes { inputs.append(.pushed(node: node, id, push)) }
                 handleInputs()
-            case .closed(let reason, let kind): handle(.disconnected(node: node, id, reason: reason, kind: kind))
+            case .closed(let reason, let kind):
+                disconnect(node, id: id, discardUnsent: true)
+                handle(.disconnected(node: node, id, reason: reason, kind: kind))
             }
         }
     }
@@ -478,7 +482,6 @@ extension Driver {
                 pauses.close()
                 // Their handlers hold this driver.
                 links.close()
-                confirmations?.close()
                 loop.stop()
                 observers.detach(self)
                 for waiter in exchange(&shutdownWaiters, with: []) { waiter.resume() }

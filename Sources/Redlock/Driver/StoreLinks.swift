@@ -9,9 +9,6 @@ internal import RedlockSQL
 internal import RedlockEtcd
 #endif
 
-/// The links of a client. Those for confirmations are only opened and closed; nil for nodes that cannot be deposed.
-package typealias ClientLinks = (commands: any NodeLinks, confirmations: (any NodeLinks)?)
-
 /// Makes the links to the nodes of a lock, by their stores.
 package enum StoreLinks {
     /// Loads what a node needs from the disk, because the event loop must not. Returns why that has failed.
@@ -26,25 +23,18 @@ package enum StoreLinks {
         #endif
     }
 
-    /// The links of a client, whose credentials may change, and a second set for ``Directive/beginConfirmation(node:_:)``.
+    /// The links of a client, whose credentials may change.
     static func make(
         to addresses: [NodeAddress], loop: EventLoop, configuration: Redlock.Configuration, partition: Partition
-    ) -> ClientLinks {
-        let knownServers = addresses.map { _ in KnownServers(loop: loop) }
+    ) -> any NodeLinks {
         var keys = KeySpace(prefix: configuration.keyPrefixBytes, partition: partition)
         keys.ownChannel = String(UInt32.random(in: 0 ... .max), radix: 16)
-        func links(for purpose: RedisLinks.Purpose) -> any NodeLinks {
-            make(
-                to: addresses, loop: loop, identity: configuration.holder.identity,
-                keys: keys, knownServers: knownServers,
-                nodeTimeout: Nanoseconds(configuration.nodeTimeout), for: purpose,
-                checksRecord: configuration.quarantine != .off)
-        }
-        let commands = links(for: configuration.isReadOnly ? .reading : .locks)
-        let confirmations = links(for: .confirmations)
+        let links = make(
+            to: addresses, loop: loop, identity: configuration.holder.identity, keys: keys,
+            nodeTimeout: Nanoseconds(configuration.nodeTimeout), for: configuration.isReadOnly ? .reading : .locks,
+            checksRecord: configuration.quarantine != .off)
         let sources = addresses.map(configuration.source)
-        guard sources.contains(where: { $0 != nil }) else { return (commands, confirmations) }
-        return (RenewingLinks(commands, followers: confirmations, sources: sources, loop: loop), confirmations)
+        return sources.contains { $0 != nil } ? RenewingLinks(links, sources: sources, loop: loop) : links
     }
 
     /// - Parameters:
@@ -52,15 +42,14 @@ package enum StoreLinks {
     ///   - isReadOnlyClient: Whether the doctor asks.
     package static func make(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity, keys: KeySpace = KeySpace(),
-        knownServers: [KnownServers]? = nil, nodeTimeout: Nanoseconds? = nil, for purpose: RedisLinks.Purpose = .locks,
+        nodeTimeout: Nanoseconds? = nil, for purpose: RedisLinks.Purpose = .locks,
         checksRecord: Bool = false, isReadOnlyClient: Bool = false
     ) -> any NodeLinks {
         func links(of store: Store) -> any NodeLinks {
             switch store {
             #if PostgreSQL || MySQL
             case .postgreSQL, .mariaDB:
-                return SQLLinks(
-                    to: addresses, loop: loop, identity: identity, areForConfirmation: purpose == .confirmations)
+                return SQLLinks(to: addresses, loop: loop, identity: identity)
             #endif
             #if Etcd
             case .etcd:
@@ -70,9 +59,8 @@ package enum StoreLinks {
             #endif
             // The URL of a store that is not built in is refused.
             default:
-                let knownServers = knownServers ?? addresses.map { _ in KnownServers(loop: loop) }
                 return RedisLinks(
-                    to: addresses, knownServers: knownServers, identity: identity, keys: keys, for: purpose,
+                    to: addresses, loop: loop, identity: identity, keys: keys, for: purpose,
                     checksRecord: checksRecord)
             }
         }

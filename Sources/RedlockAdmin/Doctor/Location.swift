@@ -37,7 +37,7 @@ package struct Location: Sendable {
         let link: BlockingLink
         do {
             link = try BlockingLink {
-                RedisLinks(to: [node], knownServers: [KnownServers(loop: $0)], keys: keys, for: .reading)
+                RedisLinks(to: [node], loop: $0, keys: keys, for: .reading)
             }
         } catch {
             throw .connection(.noDescriptor(error.description))

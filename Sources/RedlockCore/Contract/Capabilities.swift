@@ -13,6 +13,8 @@ package struct Capabilities: Hashable, Sendable {
     package var isPipelined = true
     /// Whether a server can go on accepting writes after another one has taken its place.
     package var canBeDeposed = true
+    /// Whether a dial that begins beside an open connection can take its place. On PostgreSQL it only identifies the server, which is much cheaper.
+    package var canSelectAnyDial = true
     /// How many round trips one command may take. The node timeout is for each of them.
     package var roundTrips: Int64 = 1
     /// The least time that a dial gets, whatever the connect timeout. A dial to a SQL server includes a name lookup and about ten round trips.
@@ -23,7 +25,8 @@ package struct Capabilities: Hashable, Sendable {
     package static let memory = Capabilities(store: "memory", hasAllModes: true, hasChannels: true, canBeDeposed: false)
     /// A command to a SQL server waits for the transaction under way, and its own may have to be repeated.
     package static let postgreSQL = Capabilities(
-        store: "PostgreSQL", hasChannels: true, roundTrips: 3, shortestDialTimeout: .seconds(10))
+        store: "PostgreSQL", hasChannels: true, canSelectAnyDial: false, roundTrips: 3,
+        shortestDialTimeout: .seconds(10))
     package static let mariaDB = Capabilities(
         store: "MariaDB or MySQL", isPipelined: false, roundTrips: 3, shortestDialTimeout: .seconds(10))
     /// etcd counts whole seconds, and looks for leases that are over twice a second. A transaction may need a lease first.

@@ -36,13 +36,6 @@ struct CommandsInFlight: Sendable {
 
     var nextTimeout: Instant { timedOut < all.count ? all[timedOut].deadline : .distantFuture }
 
-    /// From when a new connection that answers shows that this stalled one is dead: after this much silence.
-    ///
-    /// If even the commands that opened the connection are unanswered, the server is slow. Another connection would only add to its load.
-    func replaceableFrom(openedAt: Instant, silence: Nanoseconds) -> Instant {
-        waitingSince == openedAt ? .distantFuture : silentSince + silence
-    }
-
     /// When the connection counts as dead.
     func silenceDeadline(_ policy: Policy) -> Instant {
         silentSince + policy.silenceTimeout

@@ -3,51 +3,44 @@
 ///     idle → connecting → ready → backing off → connecting → …
 ///
 /// It is idle again when no request has waited for a while, or the node's connection for commands ends. It only makes attempts earlier.
-/// Nothing waits for it, and its loss only costs time.
+/// Nothing waits for it, and its loss only costs time. So it has one dial at a time, even if that is late.
 struct Listener: Sendable {
     private enum State {
         case idle
-        case connecting(ConnectionID, deadline: Instant)
+        case connecting
         case ready(ConnectionID, since: Instant)
-        case backingOff(until: Instant)
+        case backingOff
     }
 
     private let node: Int
     private var state = State.idle
-    private var backoff = ReconnectBackoff()
+    private var dialer: Dialer
     /// Contentions whose subscription is not answered yet, oldest first.
     private var unanswered = Deque<ContentionID>()
     /// The node refused a subscription on this connection, so no more are sent.
     private var isDenied = false
 
-    init(node: Int) { self.node = node }
+    init(node: Int) {
+        self.node = node
+        dialer = Dialer(node: node, role: .subscriptions)
+    }
 
     var isIdle: Bool { if case .idle = state { true } else { false } }
     var isReady: Bool { if case .ready = state { true } else { false } }
 
-    var connectionID: ConnectionID? {
-        switch state {
-        case .connecting(let id, _), .ready(let id, _): id
-        case .idle, .backingOff: nil
-        }
+    /// When the dial is given up, or the backoff ends.
+    func deadline(_ policy: Policy) -> Instant {
+        if case .backingOff = state { dialer.retryAt } else { dialer.expiry(policy) }
     }
 
-    /// When the dial times out, or the backoff ends.
-    var deadline: Instant {
-        switch state {
-        case .connecting(_, let end), .backingOff(let end): end
-        case .idle, .ready: .distantFuture
-        }
-    }
-
-    mutating func begin(_ dial: Dial, into batch: inout Batch) {
+    mutating func dial(_ batch: inout Batch) {
         precondition(isIdle, "a node has one subscription connection")
-        state = .connecting(dial.id, deadline: dial.deadline)
-        batch.directives.append(.listen(node: node, dial.id))
+        state = .connecting
+        dialer.dial(&batch)
     }
 
     mutating func handleHandshake(on id: ConnectionID, into batch: inout Batch) {
-        guard case .connecting(id, _) = state else { return }
+        guard dialer.take(id, at: batch.context) != nil else { return }
         state = .ready(id, since: batch.now)
         batch.post(.listening, of: node)
     }
@@ -79,31 +72,30 @@ struct Listener: Sendable {
         return nil
     }
 
-    /// Call it at the ``deadline``.
-    mutating func handleTimer(_ batch: inout Batch) {
-        let wasDialling = connectionID != nil
-        stop(&batch)
-        if wasDialling { backOff(&batch) }
-    }
-
-    /// Notes that the connection has ended, or was never made.
-    mutating func backOff(_ batch: inout Batch) {
-        becomeIdle(&batch)
-        state = .backingOff(until: batch.now + backoff.nextDelay(random: batch.context.random()))
+    mutating func handleDisconnect(of id: ConnectionID, into batch: inout Batch) {
+        if case .ready(id, let since) = state {
+            dialer.backOff(afterConnectionSince: since, at: &batch.context)
+            endSubscriptions(&batch)
+        } else if let dial = dialer.take(id, at: batch.context) {
+            dialer.backOff(from: dial.startedAt, at: &batch.context)
+        } else {
+            return
+        }
+        state = .backingOff
     }
 
     mutating func stop(_ batch: inout Batch) {
-        if let connectionID { batch.directives.append(.stopListening(node: node, connectionID)) }
-        becomeIdle(&batch)
+        dialer.endAll(&batch)
+        if case .ready(let id, _) = state {
+            batch.directives.append(.disconnect(node: node, id, discardUnsent: true))
+            endSubscriptions(&batch)
+        }
+        state = .idle
     }
 
-    private mutating func becomeIdle(_ batch: inout Batch) {
-        if case .ready(_, let since) = state {
-            backoff.recordConnection(lasting: batch.now - since)
-            batch.post(.subscriptionsLost, of: node)
-        }
+    private mutating func endSubscriptions(_ batch: inout Batch) {
+        batch.post(.subscriptionsLost, of: node)
         unanswered = Deque()
         isDenied = false
-        state = .idle
     }
 }

@@ -15,10 +15,9 @@ extension Node {
     }
 
     func checkDeadline(isHolding: Bool, policy: Policy) -> Instant {
-        let timeout = connection.confirmationDial?.deadline ?? .distantFuture
-        guard isWatched(isHolding: isHolding) else { return timeout }
+        guard isWatched(isHolding: isHolding) else { return .distantFuture }
         let next = min(confirmationDeadline(policy), probeDeadline(policy))
-        return min(min(timeout, next), isHolding ? sampleDeadline(policy) : .distantFuture)
+        return min(next, isHolding ? sampleDeadline(policy) : .distantFuture)
     }
 
     mutating func sendDueChecks(isHolding: Bool, into batch: inout Batch) {
@@ -158,12 +157,14 @@ extension Node {
     /// From when a new connection that answers shows that the open one is dead, as it is after a NAT has dropped it.
     private func replaceableFrom(_ policy: Policy) -> Instant {
         guard inFlight.isStalled else { return .distantFuture }
-        return inFlight.replaceableFrom(
-            openedAt: connection.openedAt, silence: policy.silenceBeforeReplacement(of: index))
+        // If even the opening commands are unanswered, the server is probably slow, and another connection would only add to its load.
+        let isOpening = inFlight.waitingSince == connection.openedAt
+        return inFlight.silentSince
+            + max(policy.silenceBeforeReplacement(of: index), isOpening ? policy.quorumWait : .zero)
     }
 
     private func confirmationDeadline(_ policy: Policy) -> Instant {
-        guard connection.confirmationDial == nil else { return .distantFuture }
+        guard dialer.lateAt == nil else { return .distantFuture }
         let forReplacement = trust.confirmation.due(from: replaceableFrom(policy), policy: policy)
         guard trust.needsConfirmation(policy) else { return forReplacement }
         return min(
@@ -171,33 +172,12 @@ extension Node {
     }
 
     private mutating func confirmIfDue(_ batch: inout Batch) {
-        let policy = batch.policy
-        guard confirmationDeadline(policy) <= batch.now else { return }
-        // On a busy server, the handshake waits in the same queue as the commands.
-        let timeout = max(policy.dialTimeout(of: index), min(inFlight.lastDelay, policy.patience) * 2)
-        let dial = newDial(at: batch.now, timeout: timeout)
-        connection.confirmationDial = dial
-        batch.directives.append(.beginConfirmation(node: index, dial.id))
+        if confirmationDeadline(batch.policy) <= batch.now { dialer.dial(&batch) }
     }
 
-    /// Returns when the confirmation began; nil if none was under way.
-    @discardableResult
-    mutating func endConfirmation(_ batch: inout Batch) -> Instant? {
-        guard let dial = connection.confirmationDial.take() else { return nil }
-        trust.confirmation.recordDial(at: dial.startedAt)
-        batch.directives.append(.endConfirmation(node: index))
-        return dial.startedAt
-    }
-
-    mutating func finishConfirmation(with handshake: Handshake, into batch: inout Batch) {
-        switch handshake.primary {
-        case .success(let facts): confirm(by: facts, into: &batch)
-        case .failure(let error): failConfirmation(reason: error.text, into: &batch)
-        }
-    }
-
-    private mutating func confirm(by facts: NodeFacts, into batch: inout Batch) {
-        guard let start = endConfirmation(&batch), let seen = trust.memory.seen else { return }
+    /// Takes a dial that has reached a primary. It confirms the open connection, unless that is dead or leads to another server.
+    mutating func confirmOrDisconnect(by dial: Dial, facts: NodeFacts, into batch: inout Batch) {
+        guard let seen = trust.memory.seen else { return }
         // A dial to PostgreSQL reads no record, so only the name tells a copy from the original.
         let isSameProcess = facts.name == nil || seen.name == nil || facts.name == seen.name
         guard isSameProcess, trust.memory.isUnchanged(facts) else {
@@ -207,17 +187,16 @@ extension Node {
             let reason = "its address leads to another server or other data now"
             return disconnect(reason: reason, kind: .unreachable, discardUnsent: !isDeposed, into: &batch)
         }
-        guard start < replaceableFrom(batch.policy) else {
+        guard dial.startedAt < replaceableFrom(batch.policy) else {
             return disconnect(reason: "it answers only on a new connection", kind: .unreachable, into: &batch)
         }
-        trust.confirmation.confirm(at: start + facts.lookupTime)
+        trust.confirmation.confirm(at: dial.startedAt + facts.lookupTime)
         forgetFailedConfirmations(at: batch.context)
     }
 
     /// The open connection stays, because it carries releases. The queued commands fail, unless the answer to a probe can confirm the
     /// server, or the server is so slow that the next dial may well succeed.
-    mutating func failConfirmation(reason: String, isDenied: Bool = false, into batch: inout Batch) {
-        endConfirmation(&batch)
+    mutating func failConfirmation(reason: String, isDenied: Bool, into batch: inout Batch) {
         let isSlow = inFlight.isStalled || inFlight.lastDelay > batch.policy.nodeTimeout
         guard !queued.isEmpty, !isSlow else { return }
         guard !trust.confirmation.hasEvidence else { return hurryProbe(at: batch.context) }

@@ -135,7 +135,7 @@ extension Node {
     )
         -> (content: PendingCommand.Content, vote: Vote)?
     {
-        guard isConnected, connection.id == id else { return nil }
+        guard id == connectionID else { return nil }
         if slowPeriod.recordAnswer(isLate: inFlight.hasLate, at: batch.context) {
             batch.report(.answersAgain(node: index))
         }

@@ -1,24 +1,23 @@
 /// One node, as this client knows it: a state machine.
 ///
-///                  dial                 handshake
-///     idle ───────────────▶ connecting ───────────▶ connected
-///                             ▲    │                    │
-///               backoff ends  │    │ refused, denied    │ reset, silent, replaced,
-///                             │    ▼ or timed out       │ or no longer the primary
-///                          disconnected ◀───────────────┘
+///     idle ──▶ starting ─────── a dial answers ──────▶ connected
+///                 │                                     ▲    │
+///                 │ the first dial       a dial answers │    │ reset, silent, replaced,
+///                 │ fails or is late                    │    ▼ or no longer the primary
+///                 └──────────────────────────────────▶ disconnected
 ///
 /// A shutdown leads from every state to `closed`. Only this file changes the state. ``availability(for:at:)`` says what a state means
-/// for requests, the backlog and `health`.
+/// for requests, the backlog and `health`. The ``Dialer`` is beside the state, because a connected node is dialled too.
 ///
 /// The two files beside this one work within a state: Node+Commands.swift sends commands and takes their answers, and Node+Checks.swift
 /// checks the server's identity and clock. ``NodeTrust`` is independent of the state, because a quarantine outlives connections.
 struct Node: Sendable {
     enum Link: Sendable {
         case idle
-        /// The first dial of a process follows no downtime.
-        case connecting(Dial, after: Downtime?)
+        /// Commands wait for the first dial of this process.
+        case starting(until: Instant)
         case connected(OpenConnection)
-        case disconnected(Downtime, retryAt: Instant)
+        case disconnected(Downtime)
         case closed
     }
 
@@ -34,8 +33,7 @@ struct Node: Sendable {
 
     let index: Int
     private(set) var link = Link.idle
-    private var backoff = ReconnectBackoff()
-    private var lastConnectionID = ConnectionID(number: 0)
+    var dialer: Dialer
 
     /// These two end with the connection. They are not in its payload, because every vote changes them, and Swift would copy the payload.
     var inFlight = CommandsInFlight()
@@ -52,12 +50,15 @@ struct Node: Sendable {
 
     init(_ index: Int, policy: Policy) {
         self.index = index
+        dialer = Dialer(node: index, role: .commands)
         trust = NodeTrust(node: index)
         limit = InFlightLimit(policy.inFlightLimit)
         listener = Listener(node: index)
     }
 
     var isConnected: Bool { if case .connected = link { true } else { false } }
+
+    var connectionID: ConnectionID? { if case .connected(let connection) = link { connection.id } else { nil } }
 
     /// The payload of ``Link/connected(_:)``. It is an error to use it in another state.
     var connection: OpenConnection {
@@ -71,27 +72,7 @@ struct Node: Sendable {
         }
     }
 
-    /// The connection for commands, whether it is open or being dialled.
-    private var connectionID: ConnectionID? {
-        switch link {
-        case .connecting(let dial, _): dial.id
-        case .connected(let connection): connection.id
-        case .idle, .disconnected, .closed: nil
-        }
-    }
-
-    var downtime: Downtime? {
-        switch link {
-        case .connecting(_, let downtime): downtime
-        case .disconnected(let downtime, _): downtime
-        case .idle, .connected, .closed: nil
-        }
-    }
-
-    mutating func newDial(at now: Instant, timeout: Nanoseconds) -> Dial {
-        lastConnectionID = ConnectionID(number: lastConnectionID.number + 1)
-        return Dial(id: lastConnectionID, startedAt: now, deadline: now + timeout)
-    }
+    var downtime: Downtime? { if case .disconnected(let downtime) = link { downtime } else { nil } }
 }
 
 // MARK: - Availability
@@ -142,17 +123,17 @@ extension Node {
         switch link {
         case .idle, .closed:
             return result(.down, expectedBy: .distantFuture)
-        case .connecting(let dial, after: nil):
-            return result(.starting, expectedBy: dial.deadline)
-        case .connecting(_, after: let downtime?), .disconnected(let downtime, _):
+        case .starting(let end):
+            return result(.starting, expectedBy: end)
+        case .disconnected(let downtime):
             return result(.down, expectedBy: downtime.expectedBack)
         case .connected where trust.alias != nil:
             return result(.alias, expectedBy: .distantFuture)
         case .connected(let connection):
             let outageStart = connection.unconfirmedSince ?? inFlight.outageStart(context.policy)
-            let end =
-                connection.slowConfirmationEnd(queuedSince: queued.since, at: context)
-                ?? outageStart.map { $0 + context.policy.outageWindow }
+            // On a SQL server, commands wait for a confirmation beyond the connect timeout.
+            let confirmationEnd = queued.since + context.policy.connectTimeout < now ? dialer.lateAt : nil
+            let end = outageStart.map { $0 + context.policy.outageWindow } ?? confirmationEnd
             guard inFlight.isStalled else { return result(.ready, expectedBy: end) }
             let isSilent = inFlight.silentSince + context.policy.patience <= context.now
             return result(isSilent ? .silent : .stalled, expectedBy: end)
@@ -172,45 +153,67 @@ extension Node {
 // MARK: - Connecting
 
 extension Node {
-    /// idle or disconnected → connecting
-    mutating func dial(_ batch: inout Batch) {
-        guard connectionID == nil else { return }
-        // A slow server gets no more time. It may have been replaced, and a dial that hangs uses up the holders' time to reclaim.
-        let dial = newDial(at: batch.now, timeout: batch.policy.dialTimeout(of: index))
-        link = .connecting(dial, after: downtime)
-        batch.directives.append(.connect(node: index, dial.id))
-    }
-
-    mutating func recordHandshakeError(_ text: String, on id: ConnectionID) {
-        guard case .connecting(var dial, let downtime) = link, dial.id == id, dial.error == nil else { return }
-        dial.error = text
-        link = .connecting(dial, after: downtime)
+    /// idle → starting
+    mutating func start(_ batch: inout Batch) {
+        guard case .idle = link else { return }
+        link = .starting(until: batch.now + batch.policy.dialTimeout(of: index))
+        dialer.dial(&batch)
     }
 
     /// Takes the handshake of any of the node's dials. Those that were given up are ignored.
     mutating func handleHandshake(_ handshake: Handshake, on id: ConnectionID, into batch: inout Batch) {
-        switch link {
-        case .connecting(let dial, _) where dial.id == id: finish(dial, with: handshake, into: &batch)
-        case .connected where connection.confirmationDial?.id == id: finishConfirmation(with: handshake, into: &batch)
-        default: listener.handleHandshake(on: id, into: &batch)
+        guard let dial = dialer.take(id, at: batch.context) else {
+            return listener.handleHandshake(on: id, into: &batch)
         }
-    }
-
-    /// connecting → connected or disconnected
-    private mutating func finish(_ dial: Dial, with handshake: Handshake, into batch: inout Batch) {
         switch handshake.primary {
         case .failure(let error):
-            disconnect(reason: error.text, kind: error.kind == .replica ? .turnedAway : .denied, into: &batch)
+            handleFailure(
+                of: dial, reason: error.text, kind: error.kind == .replica ? .turnedAway : .denied, into: &batch)
         case .success(let facts):
-            if let permission = facts.missingPermission, batch.policy.quarantines {
-                let reason = "this user cannot detect restarts and failovers; add \(permission) to its ACL"
-                return disconnect(reason: reason, kind: .denied, into: &batch)
+            dialer.endAll(&batch)
+            let canSelect = !isConnected || batch.policy.stores[index].canSelectAnyDial
+            if isConnected { confirmOrDisconnect(by: dial, facts: facts, into: &batch) }
+            guard canSelect, !isConnected else { break }
+            guard let permission = facts.missingPermission, batch.policy.quarantines else {
+                return select(dial, facts: facts, into: &batch)
             }
-            link = .connected(OpenConnection(dial, at: batch.now))
-            connectionDenial.recordAcceptance()
-            batch.report(.connected(node: index))
-            sendOpeningCommands(after: facts, askedAt: dial.startedAt + facts.lookupTime, into: &batch)
+            let reason = "this user cannot detect restarts and failovers; add \(permission) to its ACL"
+            handleFailure(of: dial, reason: reason, kind: .denied, into: &batch)
         }
+        batch.directives.append(.endDial(node: index, id))
+    }
+
+    /// starting or disconnected → connected
+    private mutating func select(_ dial: Dial, facts: NodeFacts, into batch: inout Batch) {
+        batch.directives.append(.select(node: index, dial.id))
+        link = .connected(OpenConnection(dial, at: batch.now))
+        connectionDenial.recordAcceptance()
+        batch.report(.connected(node: index))
+        // The server may have described itself long before its answer arrived.
+        sendOpeningCommands(after: facts, askedAt: dial.startedAt + facts.lookupTime, into: &batch)
+    }
+
+    /// A late dial counts as failed although it stays open, unless the node is known to answer dials late.
+    private mutating func handleLate(_ dial: Dial, into batch: inout Batch) {
+        guard !dialer.isSlow else {
+            trust.confirmation.recordDial(at: dial.startedAt)
+            return fail(queued.markLate(), with: .timedOut, into: &batch)
+        }
+        let reason = [dial.error, "connection timed out"].compactMap(\.self).joined(separator: "; ")
+        handleFailure(of: dial, reason: reason, kind: dial.error == nil ? .unreachable : .turnedAway, into: &batch)
+    }
+
+    /// starting or disconnected → disconnected. An open connection stays.
+    private mutating func handleFailure(of dial: Dial, reason: String, kind: Outage, into batch: inout Batch) {
+        trust.confirmation.recordDial(at: dial.startedAt)
+        guard !isConnected else { return failConfirmation(reason: reason, isDenied: kind == .denied, into: &batch) }
+        fail(queued.removeAll(), with: .unreachable(reason), into: &batch)
+        dialer.backOff(from: dial.startedAt, at: &batch.context)
+        // A node that was never reached may have been down for long, unless it is starting, or hangs and cannot answer the handshake.
+        let isLate = dial.startedAt + batch.policy.dialTimeout(of: index) <= batch.now
+        let isExpected = trust.memory.seen != nil || kind == .notReady || isLate
+        let end = downtime?.expectedBack ?? dial.startedAt + batch.policy.outageWindow
+        becomeDisconnected(reason: reason, kind: kind, expectedBack: isExpected ? end : batch.now, into: &batch)
     }
 }
 
@@ -220,60 +223,40 @@ extension Node {
     /// Takes the end of any of the node's connections and dials.
     mutating func handleDisconnect(of id: ConnectionID, reason: String, kind: Outage, into batch: inout Batch) {
         if id == connectionID {
-            becomeDisconnected(reason: reason, kind: kind, into: &batch)
-        } else if isConnected, id == connection.confirmationDial?.id {
-            failConfirmation(reason: reason, isDenied: kind == .denied, into: &batch)
-        } else if id == listener.connectionID {
-            listener.backOff(&batch)
+            endConnection(reason: reason, kind: kind, into: &batch)
+        } else if let dial = dialer.take(id, at: batch.context) {
+            handleFailure(of: dial, reason: reason, kind: kind, into: &batch)
+        } else {
+            listener.handleDisconnect(of: id, into: &batch)
         }
     }
 
-    /// Closes the connection, or gives up the dial.
     mutating func disconnect(reason: String, kind: Outage, discardUnsent: Bool = true, into batch: inout Batch) {
         guard let connectionID else { return }
         batch.directives.append(.disconnect(node: index, connectionID, discardUnsent: discardUnsent))
-        becomeDisconnected(reason: reason, kind: kind, into: &batch)
+        endConnection(reason: reason, kind: kind, into: &batch)
     }
 
-    /// connecting or connected → disconnected
-    private mutating func becomeDisconnected(reason: String, kind: Outage, into batch: inout Batch) {
-        let next = Downtime(
-            reason: reason, kind: kind, hasFailedDial: !isConnected,
-            expectedBack: expectedBack(after: kind, at: batch.context))
-        var pauseStart = batch.now
-        if case .connecting(let dial, _) = link {
-            // A dial that has hung is repeated at once, so that it does not cost a holder its time to reclaim.
-            pauseStart = dial.startedAt
-            fail(queued.removeAll(), with: .unreachable(reason), into: &batch)
-        } else {
-            endConnection(reason: reason, into: &batch)
-        }
-        let pause = min(backoff.nextDelay(random: batch.context.random()), batch.policy.probeInterval)
-        let retryAt = max(pauseStart + pause, batch.now)
+    private mutating func becomeDisconnected(
+        reason: String, kind: Outage, expectedBack: Instant, into batch: inout Batch
+    ) {
         if kind.reported != downtime?.kind.reported, !batch.isShuttingDown {
-            batch.report(.disconnected(node: index, reason: reason, retryAt: retryAt))
+            batch.report(.disconnected(node: index, reason: reason, retryAt: dialer.retryAt))
         }
         if kind == .denied { connectionDenial.recordDenial(at: batch.now) } else { connectionDenial.forget() }
-        // Last, because everything above reads the state that ends.
-        link = .disconnected(next, retryAt: retryAt)
+        let end = kind == .denied ? batch.now : expectedBack
+        link = .disconnected(Downtime(reason: reason, kind: kind, hasFailedDial: !isConnected, expectedBack: end))
     }
 
-    /// Until when requests wait for a node whose connection or dial ends now.
-    private func expectedBack(after kind: Outage, at context: borrowing Context) -> Instant {
-        guard kind != .denied else { return context.now }
-        guard case .connecting(let dial, let downtime) = link else {
-            return (inFlight.outageStart(context.policy) ?? context.now) + context.policy.outageWindow
-        }
-        // A node that was never reached may have been down for long, unless it is starting, or hangs and cannot answer the handshake.
-        guard trust.memory.seen != nil || kind == .notReady || dial.deadline <= context.now else { return context.now }
-        return downtime?.expectedBack ?? dial.startedAt + context.policy.outageWindow
-    }
-
-    private mutating func endConnection(reason: String, into batch: inout Batch) {
-        endConfirmation(&batch)
-        // The cause may have ended the subscription connection too, and nothing would show that.
+    /// connected → disconnected
+    private mutating func endConnection(reason: String, kind: Outage, into batch: inout Batch) {
+        // The cause may have ended the other connections too, and nothing would show that.
+        dialer.endAll(&batch)
         listener.stop(&batch)
-        backoff.recordConnection(lasting: batch.now - connection.openedAt)
+        dialer.backOff(afterConnectionSince: connection.openedAt, at: &batch.context)
+        let outageStart = inFlight.outageStart(batch.policy) ?? batch.now
+        becomeDisconnected(
+            reason: reason, kind: kind, expectedBack: outageStart + batch.policy.outageWindow, into: &batch)
         limit.reset()
         acquireDenial.forget()
         trust.names.recordDisconnection(at: batch.now, remembering: batch.policy.times.recovery)
@@ -292,6 +275,8 @@ extension Node {
             batch.directives.append(.send(pending.content.withScriptSource.command, to: index))
         }
         disconnect(reason: "shut down", kind: .unreachable, discardUnsent: false, into: &batch)
+        dialer.endAll(&batch)
+        fail(queued.removeAll(), with: .unreachable("shut down"), into: &batch)
         outbox = Outbox()
         link = .closed
     }
@@ -304,11 +289,11 @@ extension Node {
     ///
     /// - Parameter isHolding: Whether this client holds a lease. If so, the server is checked although no vote is being sent.
     func deadline(isHolding: Bool, policy: Policy) -> Instant {
-        let inAnyState = min(trust.deadline, outbox.unreplicatedUntil ?? .distantFuture)
+        let ofDials = min(dialer.lateAt ?? .distantFuture, dialer.expiry(policy))
+        let inAnyState = min(ofDials, min(trust.deadline, outbox.unreplicatedUntil ?? .distantFuture))
         switch link {
         case .idle, .closed: return .distantFuture
-        case .connecting(let dial, _): return min(inAnyState, dial.deadline)
-        case .disconnected(_, let retryAt): return min(inAnyState, retryAt)
+        case .starting, .disconnected: return min(inAnyState, dialer.lateAt ?? dialer.retryAt)
         case .connected:
             let timeout = min(inFlight.nextTimeout, inFlight.silenceDeadline(policy))
             return min(
@@ -322,16 +307,16 @@ extension Node {
     mutating func handleNextDue(isHolding: Bool, receivedUntil: Instant, into batch: inout Batch) -> Bool {
         if let end = outbox.unreplicatedUntil, end <= batch.now { outbox.unreplicatedUntil = nil }
         if trust.endQuarantineIfOver(at: batch.now) { batch.report(.quarantineOver(node: index)) }
-        if isConnected {
+        if let dial = dialer.markLate(at: receivedUntil) {
+            handleLate(dial, into: &batch)
+        } else if dialer.expiry(batch.policy) <= receivedUntil {
+            dialer.endOldest(&batch)
+        } else if isConnected {
             return handleConnectionTimer(isHolding: isHolding, receivedUntil: receivedUntil, into: &batch)
-        }
-        switch link {
-        case .disconnected(_, let retryAt) where retryAt <= batch.now:
-            dial(&batch)
-        case .connecting(let dial, _) where dial.deadline <= batch.now:
-            let reason = [dial.error, "connection timed out"].compactMap(\.self).joined(separator: "; ")
-            disconnect(reason: reason, kind: dial.error == nil ? .unreachable : .turnedAway, into: &batch)
-        default: return false
+        } else if downtime != nil, dialer.lateAt == nil, dialer.retryAt <= batch.now {
+            dialer.dial(&batch)
+        } else {
+            return false
         }
         return true
     }
@@ -341,8 +326,6 @@ extension Node {
     {
         if inFlight.nextTimeout <= receivedUntil {
             timeOutNextCommand(&batch)
-        } else if let dial = connection.confirmationDial, dial.deadline <= receivedUntil {
-            failConfirmation(reason: "connection timed out", into: &batch)
         } else if inFlight.silenceDeadline(batch.policy) <= receivedUntil {
             disconnect(reason: "it stopped answering", kind: .unreachable, into: &batch)
         } else {

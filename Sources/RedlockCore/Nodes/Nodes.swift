@@ -43,9 +43,9 @@ struct Nodes: Sendable {
     ) -> Result {
         precondition(batch.nodeEvents.isEmpty, "a quarantine begins before its next vote is counted")
         let before = nodes[node].availability(for: .job, at: batch.context)
-        let wasConnected = nodes[node].isConnected
+        let connection = nodes[node].connectionID
         let result = input(&nodes[node], &batch)
-        let hasLinkChanged = nodes[node].isConnected != wasConnected
+        let hasLinkChanged = nodes[node].connectionID != connection
         if hasLinkChanged || nodes[node].trust.aliasEnd <= batch.now { nodes.resolveAlias(of: node, into: &batch) }
         nodes[node].finishInput(availabilityBefore: before, isWanted: isWanted, into: &batch)
         if hasLinkChanged { listen(node, into: &batch) }
@@ -168,7 +168,7 @@ extension Nodes {
     /// When the first dials of this process end at the latest; nil if they have ended.
     var firstDialsDeadline: Instant? {
         all.lazy.compactMap {
-            if case .connecting(let dial, after: nil) = nodes[$0].link { dial.deadline } else { nil }
+            if case .starting(let end) = nodes[$0].link { end } else { nil }
         }.max()
     }
 
@@ -278,8 +278,7 @@ extension Nodes {
     private mutating func listen(_ node: Int, into batch: inout Batch) {
         guard wantsSubscriptions, nodes[node].listener.isIdle, nodes[node].isConnected, nodes[node].trust.alias == nil
         else { return }
-        let dial = nodes[node].newDial(at: batch.now, timeout: batch.policy.dialTimeout(of: node))
-        nodes[node].listener.begin(dial, into: &batch)
+        nodes[node].listener.dial(&batch)
     }
 
     private mutating func stopListening(_ batch: inout Batch) {
@@ -287,12 +286,14 @@ extension Nodes {
         for node in all { nodes[node].listener.stop(&batch) }
     }
 
-    var subscriptionsDeadline: Instant { all.reduce(listenersCloseAt) { min($0, nodes[$1].listener.deadline) } }
+    func subscriptionsDeadline(_ policy: Policy) -> Instant {
+        all.reduce(listenersCloseAt) { min($0, nodes[$1].listener.deadline(policy)) }
+    }
 
     mutating func handleSubscriptionsTimer(_ batch: inout Batch) {
         if listenersCloseAt <= batch.now { stopListening(&batch) }
-        for node in all where nodes[node].listener.deadline <= batch.now {
-            nodes[node].listener.handleTimer(&batch)
+        for node in all where nodes[node].listener.deadline(batch.policy) <= batch.now {
+            nodes[node].listener.stop(&batch)
             listen(node, into: &batch)
         }
     }

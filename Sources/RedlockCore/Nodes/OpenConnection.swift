@@ -5,8 +5,6 @@ struct OpenConnection: Sendable {
     var probedAt: Instant
     /// Whether the next probe reads back a record that this client has written.
     var isReadingBack = false
-    /// The dial of a ``Confirmation`` that is under way.
-    @Boxed var confirmationDial: Dial?
     /// Since when votes fail for lack of a confirmation; nil if they do not.
     var unconfirmedSince: Instant?
 
@@ -17,10 +15,4 @@ struct OpenConnection: Sendable {
         probedAt = dial.startedAt
     }
 
-    /// The deadline of a confirmation for which commands have waited beyond the connect timeout, as they may on a SQL server.
-    ///
-    /// - Parameter queuedSince: When the oldest of the ``QueuedCommands`` came.
-    func slowConfirmationEnd(queuedSince: Instant, at context: borrowing Context) -> Instant? {
-        queuedSince + context.policy.connectTimeout < context.now ? confirmationDial?.deadline : nil
-    }
 }

@@ -1,7 +1,7 @@
 /// What observers have been told about a slow node. No decision depends on it.
 ///
 /// A slow node stalls and answers many times a minute. The rule: *report its first late command, and report the end when it answers
-/// after a whole silence timeout without a late answer.*
+/// after 5 s (``Policy/quorumWait``) without a late answer.*
 struct SlowPeriod: Sendable {
     private var lastLateAt: Instant?
 
@@ -11,7 +11,7 @@ struct SlowPeriod: Sendable {
     /// Returns whether the period ends.
     mutating func recordAnswer(isLate: Bool, at context: borrowing Context) -> Bool {
         if isLate { lastLateAt = context.now }
-        guard let last = lastLateAt, last + context.policy.silenceTimeout <= context.now else { return false }
+        guard let last = lastLateAt, last + context.policy.quorumWait <= context.now else { return false }
         lastLateAt = nil
         return true
     }

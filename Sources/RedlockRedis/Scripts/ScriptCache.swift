@@ -27,7 +27,12 @@ struct ScriptCache {
     }
 
     mutating func observe(_ event: LinkEvent, of node: Int) {
-        if case .answers(let answers) = event, !answers.contains(where: { $0.errorKind == .unknownScript }) { return }
+        if case .answers(let answers) = event, answers.contains(where: { $0.errorKind == .unknownScript }) {
+            forget(node)
+        }
+    }
+
+    mutating func forget(_ node: Int) {
         nodes = nodes.mapValues { $0.subtracting(NodeSet(node)) }
     }
 }

@@ -15,6 +15,7 @@ final class ClusterLookup: Lookup {
     private let keys: KeySpace
     /// The members that have not been asked yet. The first is one of the URL.
     private var candidates: [NodeAddress]
+    private var urlQuery: Query?
     private var queries: [Query] = []
     private var unanswered = 0
     private var firstFailure: LinkFailure?
@@ -34,13 +35,13 @@ final class ClusterLookup: Lookup {
         self.finish = finish
         // If this lookup hangs, the next one asks more members.
         let asksOthers = known.informant.take() == nil
-        known.urlQuery?.close()
-        known.urlQuery = ask(candidates.removeFirst(), isOfURL: true)
+        urlQuery = ask(candidates.removeFirst(), isOfURL: true)
         for _ in 1..<Self.width where asksOthers { askNext() }
     }
 
     func close() {
         finish = nil
+        if let query = urlQuery.take() { exchange(&known.urlQuery, with: query)?.close() }
         for query in queries { query.close() }
     }
 

@@ -2,7 +2,7 @@ internal import RedlockCore
 package import RedlockIO
 
 /// What the links of one client know about the servers behind one node. Use it only on the event loop.
-package final class KnownServers {
+final class KnownServers {
     /// More lookups within a second fail without asking anybody.
     static let lookupsPerSecond = 20
 
@@ -15,11 +15,13 @@ package final class KnownServers {
     var informant: NodeAddress.Endpoint?
     /// The last question to a member of the URL. It outlives its lookup, so that a slow member becomes the ``informant`` too.
     var urlQuery: Query?
+    /// Called when a Sentinel announces a new primary. Nil for no subscription.
+    var onSwitch: ((NodeAddress.Endpoint) -> Void)?
     private var sentinels: [SentinelConnection] = []
     var partitionCheck = PartitionCheck.State.due
     private var lookups = (second: Int64(0), count: 0)
 
-    package init(loop: EventLoop) { connectors = Connectors(loop: loop) }
+    init(loop: EventLoop) { connectors = Connectors(loop: loop) }
 
     /// The connection to the Sentinel at this position of the URL.
     func sentinel(at index: Int) -> SentinelConnection {

@@ -49,6 +49,8 @@ final class Query {
         }
     }
 
+    var isClosed: Bool { socket.isClosed }
+
     /// Whether the connection is open, and all questions are answered.
     var isIdle: Bool { answer == nil && !socket.isClosed }
 

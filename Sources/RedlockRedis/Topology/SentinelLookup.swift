@@ -14,40 +14,43 @@ final class SentinelLookup: Lookup {
     private let address: NodeAddress
     private let name: String
     private let known: KnownServers
-    private var subscriptions: [Query] = []
+    /// One for each Sentinel, until the lookup ends.
+    private var queries: [(sentinel: Int, Query)] = []
     private var named: [Servers] = []
     private var failures: [LinkFailure] = []
     private var finish: Completion?
-    private var onSwitch: ((NodeAddress.Endpoint) -> Void)?
 
-    /// - Parameter onSwitch: Called when a Sentinel announces a new primary, until the lookup is closed. Nil for no subscription.
-    init(of name: String, at address: NodeAddress, known: KnownServers, onSwitch: ((NodeAddress.Endpoint) -> Void)?) {
+    init(of name: String, at address: NodeAddress, known: KnownServers) {
         self.address = address
         self.name = name
         self.known = known
-        self.onSwitch = onSwitch
     }
 
     func start(_ finish: @escaping Completion) {
         self.finish = finish
-        for sentinel in address.members where onSwitch != nil {
-            let query = Query(
-                [["SUBSCRIBE", "+switch-master"].words], at: address.sentinel(sentinel), by: known.connectors)
-            subscriptions.append(query)
-            query.start(onMessage: receive) { _ in }
-        }
+        let onSwitch = known.onSwitch == nil ? nil : receive
         let questions = ["GET-MASTER-ADDR-BY-NAME", "CKQUORUM", "MASTER"].map { ["SENTINEL", $0, name].words }
         for (index, sentinel) in address.members.enumerated() {
-            known.sentinel(at: index).ask(questions, at: address.sentinel(sentinel), by: known.connectors) { [self] in
+            let query = known.sentinel(at: index).ask(
+                questions, at: address.sentinel(sentinel), by: known.connectors, onSwitch: onSwitch
+            ) { [self] in
                 record($0, of: sentinel)
             }
+            queries.append((index, query))
         }
+        // All dials may have failed at once.
+        if self.finish == nil { close() }
     }
 
     func close() {
         finish = nil
-        onSwitch = nil
-        for query in subscriptions { query.close() }
+        for (index, query) in exchange(&queries, with: []) { known.sentinel(at: index).putBack(query) }
+    }
+
+    private func end(with result: Result<Servers, LinkFailure>) {
+        let finish = finish
+        close()
+        finish?(result)
     }
 
     private func record(_ replies: Result<[Reply], LinkFailure>, of sentinel: NodeAddress.Endpoint) {
@@ -60,14 +63,14 @@ final class SentinelLookup: Lookup {
         let needed = (all + 1) / 2
         let agreeing = named.filter { $0.primary.endpoint == named.last?.primary.endpoint }
         if agreeing.count >= needed {
-            finish.take()?(.success(agreeing.first { $0.requiredReplicas == nil } ?? agreeing[0]))
+            end(with: .success(agreeing.first { $0.requiredReplicas == nil } ?? agreeing[0]))
         } else if named.count + failures.count == all {
             let reasons = failures.map(\.reason) + named.map { "one names \($0.primary.endpoint)" }
             let reason = "\(needed) of its \(all) Sentinels must name the primary (\(reasons.joined(separator: "; ")))"
             // A minority that denies this client does not keep it out.
             let isDenied = failures.count { $0.kind == .denied } > all - needed
             let kind = isDenied ? .denied : failures.first { $0.kind != .denied }?.kind ?? .notReady
-            finish.take()?(.failure(LinkFailure(reason, kind: kind)))
+            end(with: .failure(LinkFailure(reason, kind: kind)))
         }
     }
 
@@ -118,6 +121,6 @@ final class SentinelLookup: Lookup {
         guard case .text(let text) = message.last, case let words = text.split(separator: " "), words.count == 5,
             words[0] == name, let new = NodeAddress.Endpoint(host: words[3], port: words[4], from: address.endpoint)
         else { return }
-        onSwitch?(new)
+        known.onSwitch?(new)
     }
 }

@@ -63,11 +63,7 @@ internal import RedlockIO
     }
 
     func close(discardUnsent: Bool) {
-        switch phase {
-        case .dialling: connector.cancel()
-        case .closed: return
-        case .preparing, .idle, .running, .rollingBack: break
-        }
+        if case .closed = phase { return }
         phase = .closed
         // The library says goodbye to the server. That must not wait for a server that does not read.
         if call != nil { socket?.finishSending() }

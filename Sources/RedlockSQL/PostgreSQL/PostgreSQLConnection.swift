@@ -70,7 +70,6 @@ internal import RedlockIO
     }
 
     func close(discardUnsent: Bool) {
-        if case .dialling = phase { connector.cancel() }
         phase = .closed
         socket?.close(discardUnsent: discardUnsent)
         socket = nil
@@ -91,6 +90,7 @@ extension PostgreSQLConnection {
 
     func open() {
         connector.dial(address) { [self] outcome in
+            guard case .dialling = phase else { return }
             switch outcome {
             case .success(let handle): discover(handle)
             case .failure(let failure): end(failure.reason, kind: failure.kind)

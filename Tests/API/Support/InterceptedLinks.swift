@@ -15,8 +15,13 @@ final class InterceptedLinks: NodeLinks {
 
     func send(_ command: Command, to nodes: NodeSet) { if shouldSend(command) { links.send(command, to: nodes) } }
 
-    func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) { links.connect(node, handler) }
-    func disconnect(_ node: Int, discardUnsent: Bool) { links.disconnect(node, discardUnsent: discardUnsent) }
+    func connect(_ node: Int, id: ConnectionID, _ handler: @escaping (LinkEvent) -> Void) {
+        links.connect(node, id: id, handler)
+    }
+    func select(_ node: Int, id: ConnectionID) { links.select(node, id: id) }
+    func disconnect(_ node: Int, id: ConnectionID, discardUnsent: Bool) {
+        links.disconnect(node, id: id, discardUnsent: discardUnsent)
+    }
     func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) { links.listen(node, handler) }
     func stopListening(_ node: Int) { links.stopListening(node) }
     func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) { links.subscribe(isWanted, to: key, at: node) }

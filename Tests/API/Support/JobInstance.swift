@@ -25,7 +25,7 @@ final class JobInstance: Sendable {
         let names = nodes.map(\.name)
         redlock = try Redlock(nodes: names, databases: names, configuration: configuration, time: nodes.time) {
             [isDead] loop, _ in
-            (InterceptedLinks(to: nodes, loop: loop) { _ in !isDead.withLock { $0 } }, nil)
+            InterceptedLinks(to: nodes, loop: loop) { _ in !isDead.withLock { $0 } }
         }
         task = immediateTask { [redlock] in try await redlock.runOnSchedule("job", schedule, policy: policy, body) }
     }

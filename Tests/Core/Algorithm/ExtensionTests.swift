@@ -100,7 +100,7 @@ struct ExtensionTests {
             script.advance(to: end - .seconds(1))
             let loss = Loss(
                 reason: .notExtended, validUntil: end,
-                votes: [.error("BUSY"), .error("BUSY"), .failed(.connectionLost("it stopped answering"))])
+                votes: [.error("BUSY"), .error("BUSY"), .timedOut])
             #expect(script.takeAnswers() == [.lost(lock, loss)])
         }
     }

@@ -274,11 +274,9 @@ struct ReclaimTests {
             script.expireKeys(on: 0)
             script[server: 0] = Script.Server(name: "replica", isPromoted: true, record: old)
             script.answerConfirmation(0)
-            #expect(
-                script.operations(0).last == .replaceRecord(NodeRecord.deposed.description, insteadOf: old)
-                    && script.connection(0) == nil)
+            #expect(script.operations(0).contains(.replaceRecord(NodeRecord.deposed.description, insteadOf: old)))
             script.run(for: .seconds(1))
-            #expect(script.hasKey(0) && script.dials(0) == 2 && !script.hasLoss)
+            #expect(script.hasKey(0) && script.dials(0) == 1 && !script.hasLoss)
         }
     }
 

@@ -39,13 +39,17 @@ struct ListenerTests {
         }
     }
 
-    @Test("A connection for subscriptions is given up after the connect timeout")
-    func connectTimeout() {
+    @Test("A dial for subscriptions stays open for 30 s, and no other begins beside it")
+    func slowDial() {
         playWaiter(listening: 0..<4) { script, _ in
-            script.advance(by: .milliseconds(1_999))
-            #expect(script.isBeingListenedTo(4))
-            script.advance(by: .milliseconds(1))
-            #expect(!script.isBeingListenedTo(4))
+            let first = script.listener(4)
+            for _ in 1..<300 {
+                script.advance(by: .milliseconds(100))
+                script.refuseAll()
+            }
+            #expect(first != nil && script.listener(4) == first)
+            script.advance(by: .milliseconds(100))
+            #expect(script.listener(4) != first)
         }
     }
 }

@@ -587,25 +587,28 @@ struct StalledNodeTests {
             script.advance(by: .seconds(60))
             let lock = script.acquire()
             script.advance(by: .milliseconds(1_010))
+            let dial = script.openDials(0).last
             script.answerConfirmation(0)
-            #expect(!script.isUp(0))
+            #expect(script.connection(0) == dial)
             script.run(for: .milliseconds(500))
-            #expect(script.wasGranted(lock) && script.dials(0) == 2)
+            #expect(script.wasGranted(lock) && script.dials(0) == 1)
         }
     }
 
-    @Test("A replacement that stalls too is kept, so that clients do not flood a server whose writes are slow")
+    @Test("A replacement that stalls too is kept for 5 s, so that clients do not flood a server whose writes are slow")
     func slowWrites() {
         play(nodes: 1) { script in
             script.advance(by: .seconds(60))
             script.acquire()
             script.advance(by: .milliseconds(1_010))
             script.answerConfirmation(0)
-            script.advance(by: .milliseconds(100))
-            script.connected(0)
-            script.advance(by: .milliseconds(1_500))
+            let second = script.connection(0)
+            script.advance(by: .milliseconds(4_900))
             script.answerConfirmation(0)
-            #expect(script.isUp(0))
+            #expect(script.connection(0) == second)
+            script.advance(by: .milliseconds(600))
+            script.answerConfirmation(0)
+            #expect(script.isUp(0) && script.connection(0) != second)
         }
     }
 

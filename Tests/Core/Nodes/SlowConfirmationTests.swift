@@ -37,19 +37,6 @@ struct SlowConfirmationTests {
         }
     }
 
-    @Test("A dial to a slow server gets twice the time of its last answer")
-    func longerDial() {
-        play { script in
-            script.acquire()
-            script.advance(by: .milliseconds(1_500))
-            script.refuseAll()
-            script.refuseConfirmation(0)
-            script.advance(by: .milliseconds(2_900))
-            script.pause(for: .milliseconds(100))
-            #expect(script.handle(.timer()).contains { if case .endConfirmation = $0 { true } else { false } })
-        }
-    }
-
     @Test("While no node is late, an attempt waits for a confirmation beyond the patience")
     func beyondPatience() {
         play({ $0.nodeTimeout = .milliseconds(100) }) { script in

@@ -49,11 +49,14 @@ final class Script {
 
     private struct Node {
         var connection: ConnectionID?
-        var isUp = false
+        var isUp: Bool { connection != nil }
+        /// The dials for commands that are under way, oldest first.
+        var openDials: [ConnectionID] = []
         /// Commands that were sent on this connection and have no answer yet.
         var unanswered: [Command] = []
         /// All commands that were ever sent.
         var sent: [Command] = []
+        /// Without confirmations.
         var dials = 0
         /// The connection for subscriptions.
         var listener: ConnectionID?
@@ -67,8 +70,8 @@ final class Script {
         /// The node's wall clock minus the script's clock.
         var clockOffset = Nanoseconds.seconds(1_700_000_000)
         var server: Server
-        /// The dial for a confirmation that is under way.
-        var confirmation: ConnectionID?
+        /// The latest dial beside the open connection.
+        var confirmation: ConnectionID? { isUp ? openDials.last : nil }
     }
 
     /// What a node says about itself.
@@ -243,7 +246,9 @@ extension Script {
 // MARK: - Nodes
 
 extension Script {
-    func connection(_ node: Int) -> ConnectionID? { nodes[node].connection }
+    /// The open connection, or else the latest dial.
+    func connection(_ node: Int) -> ConnectionID? { nodes[node].connection ?? nodes[node].openDials.last }
+    func openDials(_ node: Int) -> [ConnectionID] { nodes[node].openDials }
     func isUp(_ node: Int) -> Bool { nodes[node].isUp }
     func isResponsive(_ node: Int) -> Bool { engine.nodes.responsive(at: context).contains(node) }
     func dials(_ node: Int) -> Int { nodes[node].dials }
@@ -256,6 +261,7 @@ extension Script {
         nodes[node].keys[[UInt8](key.utf8)].map { now < $0.expiry } ?? false
     }
 
+    func listener(_ node: Int) -> ConnectionID? { nodes[node].listener }
     func isBeingListenedTo(_ node: Int) -> Bool { nodes[node].listener != nil }
     func subscriptions(_ node: Int) -> [String] {
         nodes[node].subscriptions.map { String(decoding: $0.key, as: UTF8.self) }
@@ -309,10 +315,9 @@ extension Script {
 
     /// The node accepts the connection and identifies. Without a handshake, it is the same server as before.
     func connected(_ node: Int, _ handshake: Handshake? = nil) {
-        guard let connection = nodes[node].connection, !nodes[node].isUp else {
+        guard let connection = nodes[node].openDials.last, !nodes[node].isUp else {
             return complain("node \(node) is not being dialled")
         }
-        nodes[node].isUp = true
         if checks == .automatic, case .server(let facts) = handshake {
             nodes[node].server.name = facts.name
             nodes[node].server.record = facts.record
@@ -346,6 +351,7 @@ extension Script {
 
     func refuseConfirmation(_ node: Int, kind: Outage = .refused) {
         guard let connection = nodes[node].confirmation else { return complain("node \(node) is not being confirmed") }
+        nodes[node].openDials.removeLast()
         handle(.disconnected(node: node, connection, reason: "refused", kind: kind))
     }
 
@@ -353,7 +359,7 @@ extension Script {
     func run(for duration: Nanoseconds = .zero) {
         let end = now + duration
         while true {
-            if let node = nodes.firstIndex(where: { $0.connection != nil && !$0.isUp }) {
+            if let node = nodes.firstIndex(where: { !$0.openDials.isEmpty && !$0.isUp }) {
                 connected(node)
             } else if let node = nodes.firstIndex(where: { !$0.unanswered.isEmpty }) {
                 serve(node)
@@ -369,9 +375,9 @@ extension Script {
 
     /// The connection ends, or is refused.
     func disconnect(_ node: Int, _ reason: String = "reset", kind: Outage = .unreachable) {
-        guard let connection = nodes[node].connection else { return complain("node \(node) has no connection") }
+        guard let connection = connection(node) else { return complain("node \(node) has no connection") }
+        nodes[node].openDials.removeAll { $0 == connection }
         nodes[node].connection = nil
-        nodes[node].isUp = false
         nodes[node].unanswered = []
         handle(.disconnected(node: node, connection, reason: reason, kind: kind))
     }
@@ -660,14 +666,25 @@ extension Script {
     private func carryOut(_ directive: Directive) {
         if isClosed, case .answer = directive {} else if isClosed { complain("after the end: \(directive)") }
         switch directive {
-        case .connect(let node, let connection):
-            if nodes[node].connection != nil { complain("node \(node) has a connection already") }
+        case .dial(let node, let connection) where connection.role == .subscriptions:
+            if nodes[node].listener != nil { complain("node \(node) has a listener already") }
+            nodes[node].listener = connection
+        case .endDial(let node, let id) where id.role == .subscriptions,
+            .disconnect(let node, let id, _) where id.role == .subscriptions:
+            if nodes[node].listener != id { complain("node \(node) has no such listener") }
+            forgetListener(node)
+        case .dial(let node, let connection):
+            nodes[node].openDials.append(connection)
+            if !nodes[node].isUp { nodes[node].dials += 1 }
+        case .endDial(let node, let connection):
+            removeDial(connection, of: node)
+        case .select(let node, let connection):
+            if nodes[node].isUp { complain("node \(node) has a connection already") }
+            removeDial(connection, of: node)
             nodes[node].connection = connection
-            nodes[node].dials += 1
         case .disconnect(let node, let connection, _):
             if nodes[node].connection != connection { complain("node \(node) has no such connection") }
             nodes[node].connection = nil
-            nodes[node].isUp = false
             nodes[node].unanswered = []
         case .broadcast(let command, let targets, let round, let awaiting):
             broadcasts += 1
@@ -677,17 +694,6 @@ extension Script {
             for node in targets { send(command, to: node) }
         case .send(let command, let node):
             send(command, to: node)
-        case .beginConfirmation(let node, let connection):
-            if nodes[node].confirmation != nil { complain("node \(node) is being confirmed already") }
-            nodes[node].confirmation = connection
-        case .endConfirmation(let node):
-            if nodes[node].confirmation.take() == nil { complain("node \(node) is not being confirmed") }
-        case .listen(let node, let connection):
-            if nodes[node].listener != nil { complain("node \(node) has a listener already") }
-            nodes[node].listener = connection
-        case .stopListening(let node, let connection):
-            if nodes[node].listener != connection { complain("node \(node) has no such listener") }
-            forgetListener(node)
         case .subscribe(let key, let node):
             if !nodes[node].isListening { complain("a subscription to node \(node), which has no listener") }
             // A request for several names subscribes by itself.
@@ -711,6 +717,11 @@ extension Script {
             closedCount += 1
             told.append(.closed)
         }
+    }
+
+    private func removeDial(_ id: ConnectionID, of node: Int) {
+        if !nodes[node].openDials.contains(id) { complain("node \(node) has no such dial") }
+        nodes[node].openDials.removeAll { $0 == id }
     }
 
     private func leave(_ round: BroadcastID, _ node: Int) {
@@ -794,7 +805,7 @@ extension Script {
         }
         check()
         if closedCount != 1 { complain("closed \(closedCount) times") }
-        if nodes.contains(where: { $0.confirmation != nil }) { complain("a confirmation is still open") }
+        if nodes.contains(where: { !$0.openDials.isEmpty }) { complain("a dial is still open") }
         if !rounds.isEmpty { complain("\(rounds.count) rounds are still open") }
         for (lock, account) in accounts {
             if account.decided != 1 { complain("\(lock) got \(account.decided) answers") }

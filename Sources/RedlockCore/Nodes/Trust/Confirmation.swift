@@ -12,7 +12,7 @@
 /// the old primary's votes, and the new primary is quarantined until 3.1 s at least. An attempt that begins at 2 s and waits for a slow answer
 /// cannot count the old primary after 3 s.
 struct Confirmation: Sendable {
-    /// The start of the last dial that reached the server, and of the last one that ended in any way.
+    /// The start of the last dial that reached the server, and of the last one that ended or became late.
     private(set) var reachedAt = Instant.distantPast
     private var triedAt = Instant.distantPast
     /// When the last probe was sent; nil if it brought no evidence.
@@ -49,8 +49,8 @@ struct Confirmation: Sendable {
         reachedAt < instant ? max(instant, triedAt + policy.dialPause) : .distantFuture
     }
 
-    /// Notes that a dial which began at this instant has ended, in any way.
-    mutating func recordDial(at start: Instant) { triedAt = start }
+    /// Notes that a dial which began at this instant has failed, or is late.
+    mutating func recordDial(at start: Instant) { triedAt = max(triedAt, start) }
 
     /// Notes that the node's address led to this server at that instant.
     mutating func confirm(at instant: Instant) {

@@ -1,12 +1,3 @@
-/// One try to open a connection and identify its server.
-struct Dial: Sendable {
-    let id: ConnectionID
-    let startedAt: Instant
-    let deadline: Instant
-    /// The first error in answer to the handshake. It may explain why the rest is never answered.
-    var error: String?
-}
-
 /// The pause before the next dial. It doubles with each failure, and is random in its upper half, so that clients do not dial in step.
 struct ReconnectBackoff: Sendable {
     static let firstDelay = Nanoseconds.milliseconds(10)
