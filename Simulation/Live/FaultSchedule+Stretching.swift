@@ -98,7 +98,7 @@ extension Fault {
         switch kind {
         case .freeze, .driftClient: "the boot clock cannot be changed for one process"
         case .switchover: "the proxies of a real run end the connections of an old primary"
-        case .blockDials: "the proxies of a real run treat new and open connections alike"
+        case .blockDials, .slowAccept: "the proxies of a real run treat new and open connections alike"
         case .breakLock: "the history of a real run does not say who deleted a key"
         case .garbleInfo: "a real server's INFO cannot be falsified"
         case .restore: "a process cannot be restored from a snapshot"

@@ -169,7 +169,7 @@ extension LiveRun {
         case .reset: onLinks(of: fault) { proxy, node in proxy.reset(node) }
         case .partition: onLinks(of: fault) { proxy, node in proxy.block(node, direction: fault.direction) }
 
-        case .freeze, .driftClient, .switchover, .blockDials, .breakLock, .garbleInfo, .restore:
+        case .freeze, .driftClient, .switchover, .blockDials, .slowAccept, .breakLock, .garbleInfo, .restore:
             fail(LiveError("\"\(fault.sentence)\" cannot be run for real"))
         }
     }
@@ -203,7 +203,7 @@ extension LiveRun {
         // These leave nothing to undo.
         case .promote, .skewNode, .strobe, .flush, .delete, .flushScripts, .forgetCounters, .skewClient, .reset: break
         // These never begin.
-        case .freeze, .driftClient, .switchover, .blockDials, .breakLock, .garbleInfo, .restore: break
+        case .freeze, .driftClient, .switchover, .blockDials, .slowAccept, .breakLock, .garbleInfo, .restore: break
         }
     }
 

@@ -17,7 +17,7 @@ struct FidelityTests {
     func chaosDrawsAll() {
         let faults = Self.faults(.chaos)
         for kind in Fault.Kind.allCases
-        where ![.breakLock, .restart, .restartWithoutData, .failover].contains(kind) {
+        where ![.breakLock, .restart, .restartWithoutData, .failover, .slowAccept].contains(kind) {
             #expect(faults.contains { $0.kind == kind }, "\(kind)")
         }
         let texts = Set(faults.map(\.text))

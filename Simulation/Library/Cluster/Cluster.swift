@@ -125,6 +125,8 @@ extension Cluster {
         switch message {
         case .hello where network.links[network.link(of: index)].blocksDials > 0: break
         case .hello:
+            // An abandoned dial costs the same, because the node reads the client's close only after the handshake.
+            nodes[node].busyUntil = timeline.now + nodes[node].acceptTime
             network.connections[index].incarnation = nodes[node].incarnation
             network.connections[index].record = nodes[node].stored.record
             // One more round trip, because the library's handshake follows that of TCP.
@@ -132,7 +134,7 @@ extension Cluster {
             let handshake = handshake(of: node, at: timeline.now)
             record(handshake, over: network.connections[index], timeline: &timeline)
             network.send(
-                .connected(handshake), over: index, after: roundTrip,
+                .connected(handshake), over: index, after: nodes[node].acceptTime + roundTrip,
                 timeline: &timeline)
         case .command(let command, let attempt):
             let isProbe = command.operation == .ask(.identity)

@@ -40,6 +40,8 @@ package struct SimulatedNode: Sendable {
     /// The additional time for every command and for every write, in nanoseconds.
     var serviceTime: Int64 = 0
     var fsyncTime: Int64 = 0
+    /// The time for every new connection, in nanoseconds.
+    var acceptTime: Int64 = 0
     var busyUntil: Int64 = 0
     var stoppedAt: Int64 = 0
     /// When all its data was last put on the disk, whatever its persistence.

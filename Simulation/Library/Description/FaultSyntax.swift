@@ -87,6 +87,12 @@ package struct FaultSyntax: Sendable {
             verb: "slow-disk", kinds: ["node": .slowDisk], parameters: ["by": "", "for": "forever"],
             example: "slow-disk node 1 by 200ms", help: "Each write takes this much longer."),
         FaultSyntax(
+            verb: "slow-accept", kinds: ["node": .slowAccept], parameters: ["by": "", "for": "forever"],
+            example: "slow-accept node 1 by 5ms",
+            help:
+                "A node needs this time for each new connection, as for a TLS handshake, even if the client has given up. "
+                + "Commands wait meanwhile."),
+        FaultSyntax(
             verb: "fail", kinds: ["node": .fail], parameters: ["with": "", "for": "forever"],
             example: "fail node 1 with BUSY for 5s",
             help: "A node answers with OOM, READONLY, LOADING, BUSY, MISCONF or NOAUTH."),

@@ -16,6 +16,7 @@ extension Fault {
         case .pauseNode, .pauseClient: "\(who) paused for \(time)"
         case .slow: "\(who) slowed by \(size) per command for \(time)"
         case .slowDisk: "\(who) slowed by \(size) per write for \(time)"
+        case .slowAccept: "\(who) slowed by \(size) per new connection for \(time)"
         case .fail: "\(who) replying \(text.prefix { $0 != " " }) for \(time)"
         case .skewNode, .skewClient: "clock of \(who) set \(amount < 0 ? "back" : "forward") by \(size)"
         case .driftNode, .driftClient:

@@ -84,6 +84,8 @@ package struct Fault: Hashable, Sendable {
         case failover
         /// New connections from `clients` to `nodes` get no answer. Open ones go on working.
         case blockDials
+        /// Every new connection occupies the node for `amount`, like a TLS handshake.
+        case slowAccept
     }
 
     /// The eviction policy of a node at its `maxmemory`: the settings of Redis' `maxmemory-policy`.
@@ -176,7 +178,7 @@ extension Fault.Kind {
 
     package var target: Target {
         switch self {
-        case .killNode, .powerOff, .pauseNode, .slow, .slowDisk, .fail, .skewNode, .driftNode,
+        case .killNode, .powerOff, .pauseNode, .slow, .slowDisk, .slowAccept, .fail, .skewNode, .driftNode,
             .strobe, .flush, .delete, .promote, .flushScripts, .persist, .demote,
             .hideInfo, .setCounters, .forgetCounters, .evict, .garbleInfo, .restore,
             .switchover, .restart, .restartWithoutData, .failover:
@@ -200,7 +202,7 @@ extension Fault.Kind {
 
     package var unit: Unit? {
         switch self {
-        case .slow, .slowDisk, .skewNode, .strobe, .promote, .demote, .skewClient,
+        case .slow, .slowDisk, .slowAccept, .skewNode, .strobe, .promote, .demote, .skewClient,
             .delay, .forgetCounters, .restore, .freeze, .switchover, .failover:
             .time
         case .driftNode, .driftClient: .partsPerBillion

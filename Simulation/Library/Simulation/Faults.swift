@@ -155,6 +155,7 @@ extension Faults {
             timeline.record(.nodePaused(node, true))
         case .slow: cluster.nodes[node].serviceTime += fault.amount
         case .slowDisk: cluster.nodes[node].fsyncTime += fault.amount
+        case .slowAccept: cluster.nodes[node].acceptTime += fault.amount
         case .fail: cluster.nodes[node].stored.errors.append(fault.text)
         case .skewNode: cluster.stepClock(of: node, by: fault.amount, timeline: &timeline)
         case .driftNode: cluster.setRate(of: node, to: fault.amount, timeline: &timeline)
@@ -199,6 +200,7 @@ extension Faults {
             if cluster.nodes[node].pauses == 0 { network.deliverWaiting(toNode: node, timeline: &timeline) }
         case .slow: cluster.nodes[node].serviceTime -= fault.amount
         case .slowDisk: cluster.nodes[node].fsyncTime -= fault.amount
+        case .slowAccept: cluster.nodes[node].acceptTime -= fault.amount
         case .fail: cluster.nodes[node].stored.errors.removeFirst(where: { $0 == fault.text })
         case .setCounters: cluster.correctCounters(node, after: fault, among: faults, timeline: &timeline)
         case .demote: cluster.promote(node, timeline: &timeline)
