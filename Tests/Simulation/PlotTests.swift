@@ -20,6 +20,14 @@ struct PlotTests {
         #expect(names.count { $0 == "polyline" } == 4)
     }
 
+    @Test("form a grid of two columns in one file")
+    func grid() throws {
+        let svg = Plot.grid(of: [Self.plot, Self.plot, Self.plot], title: "three")
+        #expect(try Self.elements(of: svg).count { $0 == "circle" } == 9)
+        #expect(svg.matches(of: /translate\((.*)\)/).map(\.1) == ["0 0", "506 0", "0 398"])
+        #expect(svg.contains(#"viewBox="0 0 1012 796""#))
+    }
+
     @Test("name the measure, its unit and the axis")
     func labels() {
         for text in ["Pause, s", "ttl &lt; 1 s &amp; more", "2 s", "lock = plain (default)", "lock = a &gt; b"] {

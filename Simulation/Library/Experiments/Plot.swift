@@ -30,6 +30,7 @@ struct Plot {
     private static let left = 58.0
     private static let top = 34.0
     private static let margin = 18.0
+    private static let legendTop = top + height + 70
     private static let legendLine = 18.0
 
     /// The colour on white, the colour on black, and the dashes of each line.
@@ -39,33 +40,51 @@ struct Plot {
         ("#9a6700", "#d29922", "4 4"),
     ]
 
-    var svg: String {
-        let names = series.labels.filter { !$0.isEmpty }
-        let wide = Self.left + width + Self.margin
-        let legend = Self.top + Self.height + 70
-        let tall = legend + Double(names.count) * Self.legendLine
-        var text = """
-            <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 \(number(wide)) \(number(tall))" \
-            width="\(number(wide))" height="\(number(tall))" role="img">
-            <title>\(Markup.escaped(title))</title>
-            <style>
-            \(style)
-            </style>
-            <rect class="back" width="100%" height="100%"/>
+    private var names: [String] { series.labels.filter { !$0.isEmpty } }
+    private var outerWidth: Double { Self.left + width + Self.margin }
+    private var outerHeight: Double { Self.legendTop + Double(names.count) * Self.legendLine }
 
-            """
-        text += axes + series.labels.indices.map(line).joined()
+    var svg: String { Self.file(title: title, width: outerWidth, height: outerHeight, content: content) }
+
+    /// One SVG file with the plots in two columns.
+    static func grid(of plots: [Plot], title: String) -> String {
+        let width = plots.map(\.outerWidth).reduce(0, max)
+        let height = plots.map(\.outerHeight).reduce(0, max) + margin
+        let panels = plots.enumerated().map { index, plot in
+            let corner = "\(Int(width) * (index % 2)) \(Int(height) * (index / 2))"
+            return "<g transform=\"translate(\(corner))\">\n\(plot.content)</g>\n"
+        }
+        let rows = (plots.count + 1) / 2
+        return file(title: title, width: 2 * width, height: Double(rows) * height, content: panels.joined())
+    }
+
+    private static func file(title: String, width: Double, height: Double, content: String) -> String {
+        """
+        <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 \(Int(width)) \(Int(height))" \
+        width="\(Int(width))" height="\(Int(height))" role="img">
+        <title>\(Markup.escaped(title))</title>
+        <style>
+        \(style)
+        </style>
+        <rect class="back" width="100%" height="100%"/>
+        \(content)</svg>
+
+        """
+    }
+
+    private var content: String {
+        var text = axes + series.labels.indices.map(line).joined()
         for (index, name) in names.enumerated() {
-            let y = legend + Double(index) * Self.legendLine
+            let y = Self.legendTop + Double(index) * Self.legendLine
             text += path(index, points: [(Self.left, y - 4), (Self.left + 40, y - 4)])
             text += marker(index, x: Self.left + 20, y: y - 4)
             let mark = series.defaults.contains(name) ? " (default)" : ""
             text += label("\(series.name) = \(name)\(mark)", x: Self.left + 50, y: y, anchor: "start")
         }
-        return text + "</svg>\n"
+        return text
     }
 
-    private var style: String {
+    private static var style: String {
         func colours(_ ink: String, _ faint: String, _ back: String, _ pick: ((String, String, String)) -> String)
             -> String
         {
