@@ -176,7 +176,7 @@ macos:
 sim: redlock-sim
 	@sim=$(built)-sim; set -e; \
 	"$$sim" run Simulation/Scenarios/*/*.sim Simulation/Regressions/*.sim; \
-	"$$sim" explore --depth 1; "$$sim" coverage Simulation/Scenarios/*/*.sim; "$$sim" cost; .ci/binomial "$$sim"; \
+	"$$sim" explore --depth 1; "$$sim" coverage Simulation/Scenarios/*/*.sim; "$$sim" cost; "$$sim" curves; .ci/binomial "$$sim"; \
 	"$$sim" determinism --seeds 200; "$$sim" sweep --seeds $(SIM_SEEDS); \
 	"$$sim" sweep --profile fencing --seed 72000000 --seeds $(SIM_SEEDS); \
 	for profile in clock amnesia chaos operators rollout modes stores restarts; do \

@@ -17,6 +17,7 @@ enum RedlockSim {
         forMaintainers: [
             SweepCommand.sweep, ShrinkCommand.subcommand, MutantCommand.subcommand,
             ExploreCommand.subcommand, SweepCommand.determinism, CoverageCommand.subcommand, CostCommand.subcommand,
+            CurvesCommand.subcommand,
         ])
 
     static func jobs(_ arguments: Arguments) throws(UsageError) -> Int {

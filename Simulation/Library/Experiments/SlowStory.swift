@@ -64,9 +64,14 @@ package struct SlowStory: Sendable {
         command: String, ours: Measurements, patient: Measurements
     ) {
         let run = try RunDescription(lines + workload)
-        let patient = run.setting("lock", to: "textbook").setting("node-timeout", to: "5s")
+        let patient = run.withPatientClient
         return (
             run.command(), try run.schedule().simulate().measurements, try patient.schedule().simulate().measurements
         )
     }
+}
+
+extension RunDescription {
+    /// The same run with a textbook client that waits 5 s for each answer.
+    var withPatientClient: RunDescription { setting("lock", to: "textbook").setting("node-timeout", to: "5s") }
 }

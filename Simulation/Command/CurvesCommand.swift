@@ -1,0 +1,28 @@
+import RedlockCommandSupport
+import RedlockSimulation
+
+/// `curves`: a slightly larger fault must not turn into a lasting outage.
+enum CurvesCommand {
+    private static let page = "docs/comparison.md"
+
+    static let subcommand = Subcommand(
+        "curves", summary: "checks faults of growing size against the documented limits",
+        options: [
+            .init("limits", value: .text("FILE"), help: "page with the table of limits (\(page))"),
+            .init("svg", value: .output("FILE"), help: "draw the curves as one chart"),
+        ],
+        notes: """
+            Prints the failed requests and lost locks of each run, with ! if the service did
+            not recover. Exits with 3 in that case, or if anything fails within a limit.
+            """,
+        run: { try run($0).rawValue })
+
+    private static func run(_ arguments: Arguments) throws -> ExitCode {
+        let limits = try File.text(arguments.value("limits") ?? page)
+        let results = try Curve.all.map { try $0.measure(against: limits) }
+        try arguments.write(CurveResult.chart(of: results), toFileOf: "svg")
+        let problems = results.flatMap(\.problems)
+        Console.say(results.flatMap(\.lines) + problems)
+        return problems.isEmpty ? .asExpected : .liveness
+    }
+}

@@ -1,0 +1,44 @@
+/// The runs of a ``Curve``, and the limit that is documented for it.
+package struct CurveResult: Sendable {
+    let curve: Curve
+    let limit: Double
+    let points: [(size: Double, samples: [Curve.Sample])]
+
+    /// The smallest run that fails within the limit, and the smallest that does not recover, each with its command line.
+    package var problems: [String] {
+        let runs = points.flatMap { size, samples in samples.map { (size: size, sample: $0) } }
+        let early = runs.first { $0.size <= limit && $0.sample.failures > 0 }.map { size, sample in
+            "\(curve.name): failures at \(curve.label(size)), but the documented limit is \(curve.label(limit)): \(sample.command)"
+        }
+        let lasting = runs.first { !$0.sample.hasRecovered }.map { size, sample in
+            "\(curve.name): no recovery at \(curve.label(size)): \(sample.command)"
+        }
+        return [early, lasting].compactMap { $0 }
+    }
+
+    /// A heading, and a line for each size with the failures of each run.
+    package var lines: [String] {
+        let rows = points.map { size, samples in
+            let ours = samples.map { "\($0.failures)\($0.hasRecovered ? "" : "!")" }.joined(separator: " ")
+            let patient = samples.map { "\($0.patientFailures)" }.joined(separator: " ")
+            return "  \(curve.label(size)): \(ours) (patient client: \(patient))"
+        }
+        return ["\(curve.name), documented up to \(curve.label(limit))"] + rows
+    }
+
+    /// One SVG file with a panel for each curve.
+    package static func chart(of results: [CurveResult]) -> String {
+        Plot.grid(of: results.map(\.plot), title: "Failures by the size of the fault")
+    }
+
+    /// Shows the worst run of each size, because that run decides the limit.
+    private var plot: Plot {
+        let worst = points.flatMap { [$0.samples.map(\.failures).max(), $0.samples.map(\.patientFailures).max()] }
+        return Plot(
+            title: "\(curve.name): failed requests and lost locks", limit: .infinity,
+            horizontal: Plot.Axis(
+                name: "\(curve.name.lowercased()), \(curve.unit)", labels: curve.sizes.map(Format.number)),
+            series: Plot.Axis(name: "lock", labels: ["swift-redlock", "textbook, with timeouts of 5 s"]),
+            values: worst.map { $0.flatMap { Estimate(meanOf: [Double($0)], atMost: .infinity) } })
+    }
+}
