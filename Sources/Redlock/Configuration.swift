@@ -54,7 +54,7 @@ extension Redlock {
         /// long, the client closes the connection and connects again. It does so sooner if the node answers on a new connection.
         public var nodeTimeout = Duration(Settings.standard.nodeTimeout)
 
-        /// How long each try to connect and sign in may take. Default 2 s; 1 ms to 1 minute. A SQL server gets at least 10 s.
+        /// After how long a try to connect and sign in is late, and another begins beside it. Default 2 s; 1 ms to 1 minute. A SQL server gets at least 10 s.
         ///
         /// Requests of a new client wait for its first try, and the ``nodeTimeout`` begins after that. When connections
         /// end or nodes hang, each request waits for one try and one late answer: on Redis 5 s by default. After twice that time of an outage,

@@ -267,16 +267,18 @@ struct ShutdownTests {
         arguments: [false, true], [false, true])
     func lateRelease(isPipelined: Bool, answers: Bool) {
         play(nodes: 1, stores: [isPipelined ? .redis : .mariaDB]) { script in
+            script.advance(by: .seconds(1))
             script.acquire()
             script.advance(by: script.policy.nodeTimeout)
             script.shutdown()
             script.advance(by: script.policy.nodeTimeout)
             #expect(script.isClosed == isPipelined)
             guard !isPipelined else { return }
-            script.advance(by: .seconds(1))
-            script.answerConfirmation(0)
-            script.advance(by: .seconds(1))
-            script.answerConfirmation(0)
+            let first = script.connection(0)
+            while script.connection(0) == first {
+                script.advance(to: script.nextDeadline)
+                if script.isConfirming(0) { script.answerConfirmation(0) }
+            }
             #expect(script.unanswered(0).map(\.isRelease) == [true] && !script.isClosed)
             if answers { script.reply(0, .released) } else { script.advance(by: script.policy.quorumWait) }
             #expect(script.isClosed)

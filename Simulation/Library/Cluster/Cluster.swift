@@ -99,8 +99,11 @@ extension Cluster {
             if let incarnation = network.connections[index].incarnation, incarnation != nodes[node].incarnation {
                 return network.closeByNode(index, reason: Connection.reset, timeline: &timeline)
             }
-            if nodes[node].busyUntil > timeline.now {
-                return network.scheduleToNode(index, notBefore: nodes[node].busyUntil, timeline: &timeline)
+            // Between two handshakes, the node serves its open connections, as Valkey and Redis 8 do.
+            let yields = nodes[node].acceptTime > 0 && network.connections[index].incarnation == nil
+            let turn = nodes[node].busyUntil + (yields ? 1 : 0)
+            if turn > timeline.now {
+                return network.scheduleToNode(index, notBefore: turn, timeline: &timeline)
             }
             if nodes[node].store != .redis, case .command = network.connections[index].toNode.messages.first?.message {
                 let commitsAt = commitTime(over: index, network: &network, at: timeline.now)

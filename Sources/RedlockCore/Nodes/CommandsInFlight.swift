@@ -36,6 +36,9 @@ struct CommandsInFlight: Sendable {
 
     var nextTimeout: Instant { timedOut < all.count ? all[timedOut].deadline : .distantFuture }
 
+    /// How long a server that is known to be slow may take before it is suspected of hanging. Dials would keep it slow.
+    func usualDelay(_ policy: Policy) -> Nanoseconds { min(lastDelay, policy.patience) * 2 }
+
     /// When the connection counts as dead.
     func silenceDeadline(_ policy: Policy) -> Instant {
         silentSince + policy.silenceTimeout

@@ -159,16 +159,18 @@ extension Node {
         guard inFlight.isStalled else { return .distantFuture }
         // If even the opening commands are unanswered, the server is probably slow, and another connection would only add to its load.
         let isOpening = inFlight.waitingSince == connection.openedAt
-        return inFlight.silentSince
-            + max(policy.silenceBeforeReplacement(of: index), isOpening ? policy.quorumWait : .zero)
+        let allowance = isOpening ? policy.quorumWait : inFlight.usualDelay(policy)
+        return inFlight.silentSince + max(policy.silenceBeforeReplacement(of: index), allowance)
     }
 
     private func confirmationDeadline(_ policy: Policy) -> Instant {
-        guard dialer.lateAt == nil else { return .distantFuture }
+        // A server that answers commands, and was late with its last handshake, has a queue of handshakes. More would only lengthen it.
+        let isQueueing = dialer.isSlow && dialer.isDialling && !inFlight.isStalled
+        guard dialer.lateAt == nil, !isQueueing else { return .distantFuture }
         let forReplacement = trust.confirmation.due(from: replaceableFrom(policy), policy: policy)
         guard trust.needsConfirmation(policy) else { return forReplacement }
-        return min(
-            forReplacement, trust.confirmation.due(waitingSince: inFlight.waitingSince, policy: policy))
+        let overdueAt = inFlight.waitingSince + max(policy.dialPause, inFlight.usualDelay(policy))
+        return min(forReplacement, trust.confirmation.due(overdueAt: overdueAt, policy: policy))
     }
 
     private mutating func confirmIfDue(_ batch: inout Batch) {

@@ -603,12 +603,12 @@ struct StalledNodeTests {
             script.advance(by: .milliseconds(1_010))
             script.answerConfirmation(0)
             let second = script.connection(0)
-            script.advance(by: .milliseconds(4_900))
-            script.answerConfirmation(0)
-            #expect(script.connection(0) == second)
-            script.advance(by: .milliseconds(600))
-            script.answerConfirmation(0)
-            #expect(script.isUp(0) && script.connection(0) != second)
+            let start = script.now
+            while script.connection(0) == second {
+                script.advance(to: script.nextDeadline)
+                if script.isConfirming(0) { script.answerConfirmation(0) }
+            }
+            #expect(script.isUp(0) && script.now - start == .seconds(5))
         }
     }
 

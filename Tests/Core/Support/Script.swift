@@ -351,8 +351,12 @@ extension Script {
 
     func refuseConfirmation(_ node: Int, kind: Outage = .refused) {
         guard let connection = nodes[node].confirmation else { return complain("node \(node) is not being confirmed") }
-        nodes[node].openDials.removeLast()
-        handle(.disconnected(node: node, connection, reason: "refused", kind: kind))
+        refuse(connection, of: node, kind: kind)
+    }
+
+    func refuse(_ dial: ConnectionID, of node: Int, kind: Outage) {
+        removeDial(dial, of: node)
+        handle(.disconnected(node: node, dial, reason: "refused", kind: kind))
     }
 
     /// Lets time pass, while all nodes accept every dial and execute every command at once.

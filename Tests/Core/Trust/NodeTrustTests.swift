@@ -152,7 +152,7 @@ final class NodeTrustTests {
         advance(seconds: 5)
         trust.confirmation.observe(followingReplicas: replicas, askedAt: now)
         #expect(isCovered(after: 2_500) && !isCovered(after: 2_501))
-        #expect(trust.confirmation.due(waitingSince: .distantFuture, policy: policy) == now + .seconds(11))
+        #expect(trust.confirmation.due(overdueAt: .distantFuture, policy: policy) == now + .seconds(11))
         #expect(trust.hasReplicas == (replicas > 0))
     }
 

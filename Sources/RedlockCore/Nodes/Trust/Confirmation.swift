@@ -36,12 +36,12 @@ struct Confirmation: Sendable {
 
     /// When to dial. Without evidence, half of the holder's time to react is left for reconnecting and reclaiming.
     ///
-    /// - Parameter waitingSince: When the oldest unanswered command was sent. A server that hangs brings no new evidence, and may be
+    /// - Parameter overdueAt: When the oldest unanswered command is overdue. A server that hangs brings no new evidence, and may be
     ///   replaced without a reset. The node timeout has no part in this, so that no setting delays a holder.
-    func due(waitingSince: Instant, policy: Policy) -> Instant {
+    func due(overdueAt: Instant, policy: Policy) -> Instant {
         let withoutEvidence = max(reachedAt + policy.times.reaction / 2, triedAt + policy.dialPause)
         guard hasEvidence else { return withoutEvidence }
-        return min(triedAt + Limits.dialIntervalWithEvidence, max(waitingSince + policy.dialPause, withoutEvidence))
+        return min(triedAt + Limits.dialIntervalWithEvidence, max(overdueAt, withoutEvidence))
     }
 
     /// When to dial, so that one dial that begins at this instant or later reaches the server.
