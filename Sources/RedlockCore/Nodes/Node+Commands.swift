@@ -16,8 +16,12 @@ extension Node {
 
     var waitingCount: Int { queued.count + inFlight.count }
 
-    /// Releases are sent whatever the limit. On a slow link they could fill it, and leases would be lost, so they do not count against renewals.
-    func isFull(forRenewal: Bool) -> Bool { waitingCount - (forRenewal ? inFlight.releases : 0) >= limit.size }
+    /// A slow link must not cost leases. So releases, which are sent whatever the limit, do not count against renewals. Nor does a lowered
+    /// limit apply to them: it would let a process renew only a few leases in each round trip.
+    func isFull(forRenewal: Bool) -> Bool {
+        guard forRenewal else { return waitingCount >= limit.size }
+        return waitingCount - inFlight.releases >= max(limit.size, limit.limits.lowerBound)
+    }
 
     /// The vote of a node that has no connection.
     var unreachable: Vote.Failure { .unreachable(downtime?.reason ?? "not connected") }
