@@ -198,7 +198,7 @@ extension EtcdScript {
                 success: [EtcdRequest.put(storeKey, value: value, lease: context.lease)],
                 else: [EtcdRequest.range(storeKey)])
         } outcome: { result, _ in
-            if result.succeeded { return .answer(.granted) }
+            if result.succeeded { return .answer(.repaired) }
             guard let pair = result.responses.first?.pair, pair.ownerID == ownerID else { return .answer(.refused()) }
             return .instead(
                 EtcdScript(extending: key, ownerID: ownerID, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))

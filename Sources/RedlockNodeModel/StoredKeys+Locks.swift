@@ -126,6 +126,7 @@ extension StoredKeys {
 
     /// Raises the expiry of all keys. A repair sets those that are missing.
     private mutating func prolong(_ entry: Entry, resources: [Int]) -> (answer: Answer, effect: Effect) {
+        var answer = Answer.granted
         var effect = Effect.nothing
         for resource in resources {
             if let current = held(resource) {
@@ -138,8 +139,9 @@ extension StoredKeys {
                 if case .nothing = effect, let error = memoryError { return (.error(error), .nothing) }
                 set(entry, resources: [resource])
                 effect = .set(over: nil)
+                answer = .repaired
             }
         }
-        return (.granted, effect)
+        return (answer, effect)
     }
 }

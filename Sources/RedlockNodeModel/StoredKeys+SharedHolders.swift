@@ -59,7 +59,7 @@ extension StoredKeys {
             SharedHolder(
                 ownerID: command.ownerID, expiresAt: max(command.isAcquire ? 0 : earlier, wall + ttl), permit: permit))
         store(others, want: want, origin: origin, resource: resource, at: wall)
-        guard command.isAcquire else { return (.granted, .nothing) }
+        guard command.isAcquire else { return (own == nil ? .repaired : .granted, .nothing) }
         leave(command, resource: resource)
         serveHead(
             after: command, resource: resource, mayShare: others.count < want.permits ?? .max, at: wall)

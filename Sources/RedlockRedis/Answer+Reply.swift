@@ -12,6 +12,7 @@ extension Answer {
         case (.acquire, .list(let parts)), (.raise, .list(let parts)):
             self = Self.refusal(parts) ?? .failed(NodeError(reply))
         case (.acquire, _): self = .failed(NodeError(reply))
+        case (.repair, .integer(2)): self = .repaired
         case (.release(.nothing), .integer(1)): self = .released
         case (.extend, .integer(1)), (.repair, .integer(1)), (.release, .integer(1)): self = .granted
         case (.extend, .integer(0)), (.raise, .integer(0)), (.release, .integer(0)): self = .missing

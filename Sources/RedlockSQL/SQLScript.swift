@@ -131,6 +131,7 @@ extension SQLScript {
         let answer: @Sendable ([SQLResult]) -> Answer? = { results in
             guard let state = KeyState(results[first.count + 1]) else { return absent }
             guard state.owner == ownerID else { return .refused() }
+            if results.prefix(first.count).contains(where: \.isTaken) { return .repaired }
             // MariaDB counts no row that lasts long enough already.
             return results[first.count].changed > 0 || state.milliseconds > milliseconds ? .granted : nil
         }

@@ -167,6 +167,7 @@ extension Answer {
         case .tooLow(let highest): highest
         case .refused(_, let remaining, _, _): remaining?.count ?? -5
         case .released: -6
+        case .repaired: -7
         case .clock(let wall): wall.count
         }
     }
@@ -179,6 +180,7 @@ extension Answer {
         case .refused(_, let remaining, _, _):
             "refused" + (remaining.map { " for \($0.millisecondsRoundedUp) ms" } ?? "")
         case .missing: "missing"
+        case .repaired: "repaired"
         case .released: "released"
         case .failed(let error): error.text
         case .clock(let wall): "the time is \(wall.count / 1_000) µs"

@@ -13,6 +13,8 @@ package enum Answer: Hashable, Sendable {
         Obstacle = .holder, remaining: Nanoseconds? = nil, owner: OwnerID = .anonymous, ahead: Int = 0)
     /// The node has no key of ours.
     case missing
+    /// A repair found the key missing, and has set it.
+    case repaired
     /// The key was ours, and is deleted.
     case released
     indirect case failed(NodeError)
@@ -104,6 +106,7 @@ extension Answer {
             case .verb(.acquire(_, .fenced)), .verb(.raise): true
             default: false
             }
+        case .repaired: if case .verb(.repair) = operation { true } else { false }
         case .released: if case .verb(.release(.nothing)) = operation { true } else { false }
         default: true
         }
@@ -112,7 +115,7 @@ extension Answer {
     /// The vote that the answer to a verb is.
     package var vote: Vote {
         switch self {
-        case .granted, .released: .granted
+        case .granted, .repaired, .released: .granted
         case .tooLow(let highest):
             highest < Limits.highestFencingToken ? .fencingTokenTooLow(highest) : .failed(.implausibleCounter(highest))
         case .refused(.otherPermits(let count), _, _, _): .failed(.errorReply("the resource has \(count) permits"))

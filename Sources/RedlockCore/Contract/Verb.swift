@@ -5,7 +5,7 @@ package enum Verb: Hashable, Sendable {
     /// If the key holds our owner ID, raise its expiry to the TTL. Never lower it, and never set the key. Answers: `granted`,
     /// `refused`, `missing`.
     case extend(milliseconds: Int64)
-    /// If the key is missing, set it. If it holds our owner ID, raise its expiry to the TTL. Answers: `granted`, `refused`.
+    /// If the key is missing, set it, and answer `repaired`. Otherwise like `extend`, with the answers `granted` and `refused`.
     case repair(milliseconds: Int64)
     /// If the key holds our owner ID, accept the fencing token if it is above the node's counter. Answers: `granted`, `tooLow`,
     /// `refused`, `missing`.

@@ -110,12 +110,13 @@ extension Script {
     ///
     /// - KEYS: the names.
     /// - ARGV: the value of the lock; the TTL in ms.
-    /// - Returns 1 if all keys are ours for that long now, and -1 if another lock has one.
+    /// - Returns 1 if all keys are ours for that long now, 2 if one had to be set for that, and -1 if another lock has one.
     package static let repair = Script(
         """
         \(keyHelpers)
         \(ownershipHelpers)
-        if ownership(#KEYS) == -1 then
+        local state = ownership(#KEYS)
+        if state == -1 then
             return -1
         end
         for _, key in ipairs(KEYS) do
@@ -125,7 +126,7 @@ extension Script {
                 redis.call('SET', key, ARGV[1], 'PX', ARGV[2])
             end
         end
-        return 1
+        return state == 1 and 1 or 2
         """)
 
     /// Releases a lock, and leaves its key for the rest of a minimum hold.

@@ -128,7 +128,7 @@ extension Script {
     ///
     /// - KEYS: the name; its holders.
     /// - ARGV: the value of the lock; the ``Want``; the TTL in ms; the permit, or `r`; `repair` for a repair.
-    /// - Returns 1 if the holder lasts that long now, -1 if another lock is in its way, and 0 if it is missing.
+    /// - Returns 1 if the holder lasts that long now, 2 if it was added, -1 if another lock is in its way, and 0 if it is missing.
     package static let extendShared = Script(
         """
         \(keyHelpers)
@@ -150,7 +150,7 @@ extension Script {
         if isOtherKind or takenPermits()[permit] then
             return -1
         end
-        return not isRepair and 0 or addHolder(ttl) or 1
+        return not isRepair and 0 or addHolder(ttl) or 2
         """)
 
     /// Removes a reader or the holder of a permit, and serves the wait queue.

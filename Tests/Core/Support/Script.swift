@@ -549,7 +549,7 @@ extension Script {
             guard held == nil || held!.ownerID == command.ownerID else { return .refused() }
             let expiry = now + .milliseconds(milliseconds)
             nodes[node].keys[command.key] = (command.ownerID, max(held?.expiry ?? expiry, expiry))
-            return .granted
+            return held == nil ? .repaired : .granted
         case .release(.nothing):
             guard let held, held.ownerID == command.ownerID else { return .missing }
             nodes[node].keys[command.key] = nil

@@ -10,7 +10,7 @@ struct ContractTests {
     /// Every answer that the contract allows for each verb.
     private static let answers: Set = [
         "acquire granted", "acquire tooLow", "acquire refused", "acquire failed", "extend granted", "extend refused",
-        "extend missing",
+        "extend missing", "repair repaired",
         "repair granted", "repair refused", "raise granted", "raise tooLow", "raise refused", "raise missing",
         "release released", "release granted", "release refused", "release missing", "ask key",
     ]
