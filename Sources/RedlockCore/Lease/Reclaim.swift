@@ -1,7 +1,7 @@
 /// How a holder keeps its lock on a node that has lost data.
 ///
 /// A restart or a failover can erase the key of a valid lease, and the next renewal would then fail. The rule: *a holder renews as soon
-/// as it notices the node's quarantine. If the key is missing, the holder sets the key again, and that counts as the node's vote.*
+/// as it notices the node's quarantine. That renewal sets the key if it is missing, and counts as the node's vote.*
 /// There are three conditions:
 ///
 /// 1. The node had confirmed a key that would not have expired yet. Otherwise the node may have forgotten a grant to another client.
@@ -19,7 +19,8 @@ struct Reclaim {
         case count(Vote, retryAt: Instant? = nil)
     }
 
-    private let isAllowed: Bool
+    /// Whether the three conditions hold. They must hold both when the key is sent and when the answer comes.
+    let isAllowed: Bool
     private let quarantine: Quarantine
 
     /// Nil unless the node has lost data since it last confirmed the lease's key.
@@ -36,15 +37,15 @@ struct Reclaim {
 
     /// What to do with the node's vote on a renewal.
     ///
-    /// - Parameter verb: The verb that the vote answers; nil if the node did not answer.
-    func action(for vote: Vote, on verb: Verb?, at context: borrowing Context) -> Action {
+    /// - Parameter reply: What the node was asked and what it said; nil if it said nothing.
+    func action(for vote: Vote, reply: (verb: Verb?, answer: Answer)?, at context: borrowing Context) -> Action {
         guard isAllowed else {
-            // The key was set after the quarantine, so another holder may have come and gone.
-            if vote == .granted, case .repair = verb { return .count(.missing) }
-            return .count(vote)
+            // A key that was set after the quarantine does not count, because another holder may have come and gone.
+            return .count(reply?.answer == .repaired ? .missing : vote)
         }
+        // This renewal began before the loss was known, or had to wait for a confirmation.
         // A reservation for a waiter looks like another holder, and gives way to a reclaim.
-        if vote.lacksKey, case .extend(let milliseconds) = verb { return .setKey(milliseconds: milliseconds) }
+        if vote.lacksKey, case .extend(let milliseconds) = reply?.verb { return .setKey(milliseconds: milliseconds) }
         let reaction = context.policy.times.reaction
         guard vote != .granted, !vote.isLate, context.now < quarantine.since + reaction else { return .count(vote) }
         // The key in the way may be that of the previous holder, whose client is about to release it here too.

@@ -50,8 +50,7 @@ extension Node {
             // An acquire would use up the time of its attempt in the queue.
             if content.command.isAcquire || content.isOptionalRepair { return .failed(.stalled) }
             // A reclaim must arrive within the quarantine.
-            let isReclaim = isRepair || content.isRenewal && isConfirmed && awaitsReclaims(at: batch.context)
-            guard isReclaim else {
+            guard isRepair else {
                 queued.append(pending)
                 _ = queued.markLate()
                 return .queuedBehindStall

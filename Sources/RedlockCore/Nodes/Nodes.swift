@@ -212,6 +212,11 @@ extension Nodes {
         return GrantQuorum(majority: policy.quorum, voters: distinct, recovering: recovering, workload: workload)
     }
 
+    /// Whether a vote that is sent to the node now would count; see ``Confirmation``.
+    func isConfirmed(_ node: Int, at context: borrowing Context) -> Bool {
+        nodes[node].trust.isConfirmed(at: context.now, policy: context.policy)
+    }
+
     /// The nodes whose grants do not count now, because the quarantine of a successor may be over.
     func unconfirmed(at context: borrowing Context) -> NodeSet {
         context.policy.needingConfirmation.filter {

@@ -25,26 +25,37 @@ extension LockSession {
 
     mutating func sendRenewal(effects: inout Effects) {
         guard let (renewal, nodes) = machine.takeRenewalToSend(at: effects.now) else { return }
-        let command = command(.extend(milliseconds: renewal.ttl.millisecondsRoundedUp))
-        let sent = effects.send(command, to: nodes, purpose: .extend(id, round: renewal.round))
-        effects.report(sent.failed, of: id)
-        carryOut(machine.recordRenewalFailures(sent.failed, at: &effects.context), effects: &effects)
+        // A reclaim is never queued, because its conditions could end meanwhile. So it needs a server that is confirmed already.
+        let reclaimed = nodes.filter {
+            Reclaim(on: $0, for: self, effects: effects)?.isAllowed == true
+                && effects.nodes.isConfirmed($0, at: effects.context)
+        }
+        let milliseconds = renewal.ttl.millisecondsRoundedUp
+        let purpose = Purpose.extend(id, round: renewal.round)
+        let extend = command(.extend(milliseconds: milliseconds))
+        var failed = effects.send(extend, to: nodes.subtracting(reclaimed), purpose: purpose).failed
+        if !reclaimed.isEmpty {
+            failed += effects.send(command(.repair(milliseconds: milliseconds)), to: reclaimed, purpose: purpose).failed
+        }
+        effects.report(failed, of: id)
+        carryOut(machine.recordRenewalFailures(failed, at: &effects.context), effects: &effects)
     }
 
-    /// - Parameter verb: The verb that the vote answers; nil if the node did not answer.
-    mutating func recordRenewalVote(_ vote: Vote, on verb: Verb?, from node: Int, round: UInt32, effects: inout Effects)
-    {
+    /// - Parameter reply: What the node was asked and what it said; nil if it said nothing.
+    mutating func recordRenewalVote(
+        _ vote: Vote, reply: (verb: Verb?, answer: Answer)?, from node: Int, round: UInt32, effects: inout Effects
+    ) {
         guard let reclaim = Reclaim(on: node, for: self, effects: effects) else {
             let key = keys.key(on: node)
             countRenewalVote(vote, from: node, round: round, effects: &effects)
             if vote.lacksKey { handleMissing(key, on: node, effects: &effects) }
             return
         }
-        switch reclaim.action(for: vote, on: verb, at: effects.context) {
+        switch reclaim.action(for: vote, reply: reply, at: effects.context) {
         case .setKey(let milliseconds):
             let command = command(.repair(milliseconds: milliseconds))
             for (_, failure) in effects.send(command, to: NodeSet(node), purpose: .extend(id, round: round)).failed {
-                recordRenewalVote(.failed(failure), on: nil, from: node, round: round, effects: &effects)
+                recordRenewalVote(.failed(failure), reply: nil, from: node, round: round, effects: &effects)
             }
         case .count(let vote, let retryAt):
             if let retryAt { machine.planExtraRenewal(at: retryAt) }

@@ -193,7 +193,7 @@ extension Requests {
             }
             followUp(outcome, of: index, effects: &effects)
         case .extend(_, let round):
-            locks[index].recordRenewalVote(vote, on: reply?.verb, from: node, round: round, effects: &effects)
+            locks[index].recordRenewalVote(vote, reply: reply, from: node, round: round, effects: &effects)
         case .repair(_, let round): locks[index].recordRepair(vote, from: node, round: round, effects: &effects)
         case .lookup:
             if let refusal = locks[index].recordLookup(reply?.answer, from: node, policy: effects.policy) {

@@ -100,7 +100,6 @@ struct LateVoteTests {
             script[server: 0].record = nil
             script.advance(by: script.policy.probeInterval)
             script.reply(1, .granted)
-            script.reply(0, .missing)
             script.reply(0, error)
             script.advance(by: .milliseconds(200))
             script.reply(2, .granted)

@@ -121,18 +121,37 @@ struct ReclaimTests {
         }
     }
 
-    @Test("A reclaim does not count if its answer comes after the quarantine")
-    func lateAnswer() {
+    @Test("The first command of a reclaim sets the key, and needs no script on the server")
+    func firstCommand() {
         play { script, _ in
             script.expireKeys(on: 0)
-            script[server: 0].record = nil
-            script.advance(by: .seconds(1))
-            while let command = script.unanswered(0).first, !command.setsKey {
-                script.reply(0, script.execute(command, on: 0))
-            }
+            script.revealLoss()
+            let first = script.unanswered(0).first
+            #expect(first?.verb == .repair(milliseconds: 10_000) && first?.scriptMode == .source)
+        }
+    }
+
+    @Test(
+        "A reclaim that is answered after the quarantine counts only if the key had survived", arguments: [false, true])
+    func lateAnswer(hasSurvived: Bool) {
+        play { script, _ in
+            if !hasSurvived { script.expireKeys(on: 0) }
+            script.revealLoss()
             script.pause(for: .seconds(3))
             script.serve(0)
-            #expect(script.hasLoss)
+            #expect(script.hasLoss == !hasSurvived)
+        }
+    }
+
+    @Test("A reclaim waits until its server is confirmed")
+    func unconfirmedReclaim() {
+        play(for: .job) { script, _ in
+            _ = refuseDials(script, for: .milliseconds(1_200))
+            script.expireKeys(on: 0)
+            script.revealLoss()
+            #expect(!script.awaitsVote(of: 0))
+            script.run(for: .seconds(2))
+            #expect(script.hasKey(0) && !script.hasLoss)
         }
     }
 
@@ -353,6 +372,13 @@ struct ReclaimTests {
 }
 
 extension Script {
+    /// Deletes the record of node 0, and answers the next checks, but no vote.
+    fileprivate func revealLoss() {
+        self[server: 0].record = nil
+        advance(by: .seconds(1))
+        while let check = unanswered(0).first, check.verb == nil { reply(0, execute(check, on: 0)) }
+    }
+
     /// Leaves a write unanswered for longer than the node timeout.
     fileprivate func stall(_ node: Int) {
         var write = AdminRequest.trialWrite

@@ -108,7 +108,7 @@ struct StallTests {
 
     // MARK: Reclaims
 
-    /// The node has just lost the keys of two leases, and has been sent their renewals.
+    /// The node has just lost the keys of two leases, and has been sent their reclaims.
     private func playReclaim(_ change: (inout Settings) -> Void = { _ in }, script: (Script) -> Void) {
         play(nodes: 1, change) { stage in
             for name in ["a", "b"] { stage.acquire(name) }
@@ -125,21 +125,9 @@ struct StallTests {
         playReclaim { script in
             script.advance(by: script.policy.nodeTimeout)
             script.adminRequest(read)
-            // Too late for a renewal, but this one has already found its key missing.
-            script.advance(by: .milliseconds(2_100))
-            script.reply(0, .missing)
-            #expect(script.unanswered(0).map(\.isRepair) == [false, true])
-        }
-    }
-
-    @Test("A renewal passes a stall only while the server is confirmed", arguments: [false, true])
-    func unconfirmedRenewal(isConfirmed: Bool) {
-        playReclaim { script in
-            script.serve(0)
-            script.adminRequest(read)
-            script.advance(by: script.policy.confirmationLifetime + Nanoseconds(isConfirmed ? 0 : 1))
-            script.extend(LockID(generation: 0, index: 0))
-            #expect(script.unanswered(0).contains(where: \.isExtension) == isConfirmed)
+            script.reply(0, .refused())
+            script.advance(by: .milliseconds(500))
+            #expect(script.unanswered(0).map(\.isRepair) == [true, true])
         }
     }
 
@@ -148,7 +136,7 @@ struct StallTests {
         playReclaim { script in
             script.advance(by: .milliseconds(900))
             script.serve(0)
-            #expect(script.sent(0).count(where: \.isExtension) == 2)
+            #expect(script.sent(0).count(where: \.isRepair) == 2)
         }
     }
 

@@ -4,7 +4,7 @@ import RedlockCore
 /// outlive the other keys of the lease. Otherwise a repair could bring back a lock that was free in between.
 struct RepairRule: Monitor {
     let readsTraffic = true
-    /// The latest expiry that each attempt has asked for in a renewal.
+    /// The latest expiry that each attempt has asked for in a renewal or a reclaim.
     private var keysUntil: [Int32: Instant] = [:]
     /// When a renewal of each caller last found no quorum.
     private var failedAt: [Int: Int64] = [:]
@@ -15,13 +15,15 @@ struct RepairRule: Monitor {
         case .after(.executed(let command)) where command.isRepair && command.isGranted:
             findings.marks.insert(.repaired)
         case .after(.sent(.verb(.extend(let milliseconds)), let attempt, let client, _)):
-            keysUntil[attempt] = max(expiry(of: attempt, in: run), run.time(of: client) + .milliseconds(milliseconds))
+            recordRenewal(of: attempt, until: run.time(of: client) + .milliseconds(milliseconds), in: run)
         case .after(.sent(.verb(.repair(let milliseconds)), let attempt, let client, let node)):
             guard let lease = run[attempt: attempt].lease.map({ run.leases[$0] }), lease.isOpen else {
                 return findings.violate(.repair, message: "\(client: client) repaired a lease that it does not hold")
             }
             let mayReclaim = run.time(of: client) < run[client: client, node: node].mayReclaimUntil
-            guard !mayReclaim else { return }
+            guard !mayReclaim else {
+                return recordRenewal(of: attempt, until: run.time(of: client) + .milliseconds(milliseconds), in: run)
+            }
             findings.expect(
                 failedAt[lease.caller, default: 0] <= lease.renewedAt, .repair,
                 else: "\(lease.holder) sent a repair although its last renewal had failed")
@@ -30,6 +32,10 @@ struct RepairRule: Monitor {
                 else: "\(lease.holder) sent a repair whose key would outlive the others of its lease")
         default: break
         }
+    }
+
+    private mutating func recordRenewal(of attempt: Int32, until end: Instant, in run: RunState) {
+        keysUntil[attempt] = max(expiry(of: attempt, in: run), end)
     }
 
     private func expiry(of attempt: Int32, in run: RunState) -> Instant {
