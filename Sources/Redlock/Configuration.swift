@@ -5,7 +5,7 @@ internal import RedlockRedis
 extension Redlock {
     /// The settings of a ``Redlock``. The defaults suit nodes up to 150 ms away, and work that takes seconds.
     public struct Configuration: Sendable {
-        /// For how long a node that may have lost locks grants no new ones. Default: 3 s for requests, and 36 s for jobs.
+        /// For how long a node that may have lost locks grants no new ones. Default: 3 s for requests, and 36 to 66 s for jobs.
         ///
         /// It begins when the first client notices a restart, a failover or a `FLUSHALL`, and stores that under the key
         /// `redlock:node` after the ``keyPrefix``. Holders set their keys again meanwhile, and calls wait instead of failing. Until

@@ -5,8 +5,10 @@ extension Redlock.Configuration {
     public enum Quarantine: Hashable, Sendable {
         /// 3 s for `withLock`, `acquire` and their variants, and 36 s for `lead`, `once` and schedules. On a server with no sign of
         /// earlier use, 3 s for all.
+        ///
+        /// A job with a TTL above 30 s waits for its TTL plus 6 s, and for 66 s at most. Above a TTL of 60 s, use ``fixed(_:)``.
         case automatic
-        /// This time for all calls, on new servers too: 1 s to 25 hours.
+        /// This time for all calls and TTLs, on new servers too: 1 s to 25 hours.
         ///
         /// If all clients of a lock set at least its TTL, plus 1 % and 5 s, no restart or failover can give it a second holder.
         case fixed(Duration)

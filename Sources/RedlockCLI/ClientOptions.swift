@@ -6,7 +6,7 @@ import RedlockPlatform
 /// The options of all subcommands that hold locks, and the settings that they mean.
 enum ClientOptions {
     static let quarantine = Option(
-        "quarantine", value: .text("TIME|off"), help: "after data loss (3s if it looks new, else 36s)"
+        "quarantine", value: .text("TIME|off"), help: "after data loss (3s if it looks new, else 36-66s)"
     )
     .orVariable(
         "REDLOCK_QUARANTINE")

@@ -30,8 +30,10 @@ struct DoctorArguments: Sendable {
         // A wrong node list is reported later, so that it hides no wrong option.
         let stores = try? NodeOptions.addresses(arguments).map(\.store.capabilities)
         var expected = Expectations()
-        expected.policy = Policy(clients.settings, stores: stores ?? [.redis])
         expected.ttl = Nanoseconds(try ClientOptions.ttl(arguments))
+        var settings = clients.settings
+        settings.quarantineTimes = settings.quarantineTimes.raised(for: .job.outlasting(expected.ttl))
+        expected.policy = Policy(settings, stores: stores ?? [.redis])
         expected.timeout =
             try arguments.time("timeout", Self.timeoutLimits).map { Nanoseconds($0) } ?? .seconds(10)
             + expected.policy.slowDialAllowance

@@ -22,6 +22,10 @@ package struct AcquireRequest: Hashable, Sendable {
     /// If a fencing token is wanted, the reading from which its proposals are made; otherwise nil.
     package var wallClock: WallClockReading?
 
+    /// Whose quarantine and recovery its attempts wait for. A lease without renewal, such as a ticket, has a TTL for its whole work, and
+    /// waits no longer because of that. A ``Reclaim`` goes by the plain ``workload``, because other clients may have the default TTL.
+    var attemptWorkload: Workload { autoRenew ? workload.outlasting(ttl) : workload }
+
     package init(
         key: [UInt8], ttl: Nanoseconds, deadline: Instant, maximumAttempts: Int? = nil, autoRenew: Bool = false,
         maximumHold: Nanoseconds? = nil, minimumHold: Nanoseconds? = nil, mode: Mode = .exclusive,

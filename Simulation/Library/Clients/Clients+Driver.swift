@@ -192,7 +192,8 @@ extension Clients {
         guard case .quarantined(let index, var quarantine) = report else { return }
         if options.runsJobs(client) {
             let cause: NodeRecord.Cause = if case .dataLoss(let cause) = quarantine.reason { cause } else { .lostData }
-            quarantine.until = quarantine.since + options.quarantineTimes(of: client).length(after: cause, for: .job)
+            let times = options.quarantineTimes(of: client, ttl: options.ttl(of: client))
+            quarantine.until = quarantine.since + times.length(after: cause, for: .job)
         }
         timeline.trace(
             .quarantine, client: client, node: processes[client].view[index],

@@ -158,7 +158,7 @@ extension RunDescription {
         let options = try configuration()
         let work = try value("work", default: hasLoad ? "1m" : "0s").timeRange(or: ["forever": 0]).upperBound
         let requests = try 5 * value("rate", default: "1/s").interval()
-        let aftermath = max(options.ttl + options.recovery, work) + 4 * Format.second
+        let aftermath = max(options.ttl + options.longestRecovery, work) + 4 * Format.second
         let times = try faults.map { try $0.timeNeeded() } + steps.map { try $0.time() }
         let needed = max(times.reduce(0, max) + aftermath, requests)
         return min(needed, SettingValue.longestTime)

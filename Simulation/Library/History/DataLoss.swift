@@ -64,9 +64,13 @@ enum Standing: Comparable, Sendable {
 }
 
 extension RunState {
+    private func quarantineTimes(of client: Int) -> QuarantineTimes {
+        options.quarantineTimes(of: client, ttl: clients[client].shortestRenewedTTL ?? 0)
+    }
+
     /// The client's quarantine after the node's last loss of data. A server that came back empty looks new to a new process.
     func quarantine(of node: Int, for client: Int) -> Int64 {
-        let times = clients[client].quarantineTimes
+        let times = quarantineTimes(of: client)
         guard options.runsJobs(client), let loss = nodes[node].dataLoss else { return times.request.count }
         // A live run shows no handshakes, so there any server may look new to a process that was restarted.
         let contact = self[client: client, node: node].firstContact
@@ -83,6 +87,6 @@ extension RunState {
             reading: nodes[node].clockGain(since: loss.noticedAt), rate: loss.fastestRate, at: loss.noticedAt)
         let age = fastest.reading(at: moment)
         guard age >= quarantine(of: node, for: client) else { return .quarantined }
-        return age < clients[client].quarantineTimes.recovery.count ? .recovering : .trusted
+        return age < quarantineTimes(of: client).recovery.count ? .recovering : .trusted
     }
 }

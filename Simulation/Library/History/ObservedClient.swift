@@ -5,6 +5,8 @@ struct ObservedClient: Sendable {
     let quarantineTimes: QuarantineTimes
     let driftPartsPerMillion: Int64
     let workload: Workload
+    /// The shortest TTL that it has asked for, where a lease without renewal counts as zero. All its jobs wait as long as that TTL requires.
+    var shortestRenewedTTL: Int64?
     var isDown = false
     var pauses = 0
     var isShuttingDown = false

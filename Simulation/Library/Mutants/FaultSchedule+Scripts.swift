@@ -178,6 +178,22 @@ extension FaultSchedule {
             """)
     }
 
+    /// A job whose TTL is above the default is cut off while the only node loses its key.
+    mutating func exposeJobWithRaisedTTL() {
+        become(
+            """
+            nodes 1
+            clients 2
+            job-clients 2
+            ttl 48s
+            duration 70s
+            at 0s client 1 acquires
+            at 1s client 2 acquires wait 80s
+            at 9s partition client 1
+            at 9.99s restart node 1 for 10ms without data
+            """)
+    }
+
     /// Pauses a client while its grant is under way. Meanwhile the only node restarts empty, and grants to another client.
     mutating func delayGrant() {
         become(

@@ -74,6 +74,9 @@ extension Mutant {
                 killedBy: [.lossNotice],
                 workload: { $0.pauseHolderThroughQuarantine() }),
             patched(
+                "quarantine-ignores-ttl", summary: "a job with a raised TTL has the default quarantine",
+                killedBy: twoHolders, workload: { $0.exposeJobWithRaisedTTL() }),
+            patched(
                 "write-error-ignored", summary: "the quarantine runs while the node refuses writes",
                 killedBy: twoHolders,
                 workload: { $0.refuseWritesThroughQuarantine() }),

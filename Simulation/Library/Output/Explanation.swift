@@ -9,7 +9,8 @@ package enum Explanation {
             $0 == .redis ? "redis with persistence \(options.persistence.rawValue)" : $0.rawValue
         }
         let quarantine =
-            options.jobClients == options.clients ? options.quarantineTimes(of: 0).job.count : options.quarantine
+            options.jobClients == options.clients
+            ? options.quarantineTimes(of: 0, ttl: options.ttl(of: 0)).job.count : options.quarantine
         let switches = [("clock watch", options.watchesClocks), ("fencing", options.fencedClients > 0)]
             .map { "\($0) \($1 ? "on" : "off")" }
         let lock =

@@ -39,6 +39,7 @@ package struct Diagnosis: Sendable {
         voters = reports.map { (node: $0.node, server: $0.server?.runID ?? $0.node) }
             .filter { !away.contains($0.node) && counted.insert($0.server).inserted }.map(\.node)
         findings += SetFindings.sameServer(reports)
+        findings += SetFindings.shortQuarantine(expected)
         for (list, name) in zip(self.lists, lists.isEmpty ? [""] : [" of the old list", " of the new list"]) {
             // Sentinels and clusters have their own spare servers.
             if list.count == 1, list.allSatisfy({ votingNodes.contains($0) && reports[$0].server?.topology != nil }) {

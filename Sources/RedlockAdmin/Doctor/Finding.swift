@@ -29,7 +29,7 @@ package struct Finding: Hashable, Sendable {
             oldVersion, loading,
             scriptRuns, notServing, unidentified
         // The durability of its data.
-        case inQuarantine, recovering, notDurable, forgetsRuns
+        case inQuarantine, recovering, shortQuarantine, notDurable, forgetsRuns
         // Its memory.
         case evicts, evictionUnknown, wouldEvict, evicted, memoryNearlyFull, refusesWrites
         // Its speed and its clock.

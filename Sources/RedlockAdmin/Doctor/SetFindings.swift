@@ -55,6 +55,23 @@ enum SetFindings {
         }
     }
 
+    /// Finds a raised TTL that the quarantine of jobs does not outlast, because that quarantine is fixed or has reached its limit.
+    static func shortQuarantine(_ expected: Expectations) -> [Finding] {
+        let quarantine = expected.policy.times.length(after: .lostData, for: .job.outlasting(expected.ttl))
+        let needed = expected.ttl + expected.ttl / 100 + .seconds(5)
+        guard expected.policy.quarantines, expected.ttl > Settings.defaultTTL, quarantine < needed else { return [] }
+        return [
+            Finding(
+                .warning, code: .shortQuarantine,
+                seen:
+                    "the quarantine of jobs (\(quarantine.secondsText)) is too short for a TTL of \(expected.ttl.secondsText)",
+                risk: "After a restart or a failover, a job can start while a holder that is cut off is still running.",
+                change:
+                    "Use --quarantine \(needed.secondsRoundedUp)s in all clients; new locks then pause for that long. "
+                    + "Or use the default quarantine, and a TTL of at most 60 s.")
+        ]
+    }
+
     /// Whether there are enough votes, and spare ones.
     ///
     /// - Parameter list: Which list it is, in words that follow "nodes"; empty if there is only one.

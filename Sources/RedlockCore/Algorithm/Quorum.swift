@@ -78,7 +78,7 @@ struct GrantQuorum: Sendable {
 
     /// - Parameter failed: The nodes that have given no vote that counts, and are not waited for.
     func isMet(by granted: NodeSet, failed: NodeSet) -> Bool {
-        let mustGrant = workload == .job ? voters : voters.subtracting(failed)
+        let mustGrant = workload.isJob ? voters : voters.subtracting(failed)
         let isUnanimous = mustGrant.subtracting(granted).isEmpty
         return majority.isMet(by: isUnanimous ? granted : granted.subtracting(recovering))
     }

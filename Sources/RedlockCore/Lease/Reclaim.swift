@@ -6,7 +6,7 @@
 ///
 /// 1. The node had confirmed a key that would not have expired yet. Otherwise the node may have forgotten a grant to another client.
 /// 2. The quarantine began after that confirmation. Otherwise somebody has deleted the key on purpose.
-/// 3. The holder's own quarantine has not ended (3 s for requests, 36 s for jobs). After that, another client may have had the lock.
+/// 3. The quarantine has not ended (3 s for requests, 36 s for jobs of any TTL). After that, another client may have had the lock.
 ///
 /// That is safe among clients with the same quarantine: the key kept them out until the loss, and the quarantine has done so since.
 ///

@@ -146,7 +146,7 @@ extension Node {
         availabilityBefore before: Availability, isWanted: (Purpose) -> Bool, into batch: inout Batch
     ) {
         sendQueued(isWanted: isWanted, into: &batch)
-        if availability(for: .job, at: batch.context) != before { batch.hasAvailabilityChanged = true }
+        if availability(for: .longestJob, at: batch.context) != before { batch.hasAvailabilityChanged = true }
     }
 }
 

@@ -21,8 +21,8 @@ struct Nodes: Sendable {
 
     let all: NodeSet
     private var nodes: [Node]
-    /// When the last recovery of any node ends. Every vote reads it.
-    private var recoveryEnd = Instant.distantPast
+    /// When the last loss of data on any node was noticed. Every vote reads it.
+    private var lastLossAt = Instant.distantPast
     private(set) var wantsSubscriptions = false
     /// When the subscription connections are closed because nobody uses them.
     private var listenersCloseAt = Instant.distantFuture
@@ -42,14 +42,14 @@ struct Nodes: Sendable {
         _ node: Int, isWanted: (Purpose) -> Bool, in batch: inout Batch, by input: (inout Node, inout Batch) -> Result
     ) -> Result {
         precondition(batch.nodeEvents.isEmpty, "a quarantine begins before its next vote is counted")
-        let before = nodes[node].availability(for: .job, at: batch.context)
         let connection = nodes[node].connectionID
+        let before = nodes[node].availability(for: .longestJob, at: batch.context)
         let result = input(&nodes[node], &batch)
         let hasLinkChanged = nodes[node].connectionID != connection
         if hasLinkChanged || nodes[node].trust.aliasEnd <= batch.now { nodes.resolveAlias(of: node, into: &batch) }
         nodes[node].finishInput(availabilityBefore: before, isWanted: isWanted, into: &batch)
         if hasLinkChanged { listen(node, into: &batch) }
-        recoveryEnd = max(recoveryEnd, nodes[node].trust.memory.recoveryEnd(batch.policy))
+        lastLossAt = max(lastLossAt, nodes[node].trust.memory.loss.noticedAt)
         return result
     }
 
@@ -116,13 +116,15 @@ extension Nodes {
                 byOnly: all.filter { grantsFrom($0) <= instant })
         }
         guard !canWin(at: context.now) else { return context.now }
-        let changes = all.flatMap { [grantsFrom($0), nodes[$0].trust.memory.recoveryEnd(context.policy)] }
+        let changes = all.flatMap {
+            [grantsFrom($0), nodes[$0].trust.memory.recoveryEnd(for: workload, policy: context.policy)]
+        }
         return changes.filter { context.now <= $0 && $0 <= limit && canWin(at: $0) }.min() ?? context.now
     }
 
     /// Whether a quarantine, or for a job a recovery, has lasted beyond this instant.
     func hasHadQuarantine(since instant: Instant, for workload: Workload, policy: Policy) -> Bool {
-        (workload == .job && instant < recoveryEnd)
+        (workload.isJob && instant < recoveryEnd(for: workload, policy: policy))
             || all.contains { quarantine(of: $0, for: workload, at: instant, policy: policy) != nil }
     }
 
@@ -201,14 +203,21 @@ extension Nodes {
     }
 
     /// The recovery after the node's last loss of data. It may be over.
-    func recovery(of node: Int, policy: Policy) -> Quarantine {
-        nodes[node].trust.memory.recovery(policy)
+    func recovery(of node: Int, for workload: Workload, policy: Policy) -> Quarantine {
+        nodes[node].trust.memory.recovery(for: workload, policy: policy)
+    }
+
+    /// When the last recovery of any node ends.
+    private func recoveryEnd(for workload: Workload, policy: Policy) -> Instant {
+        lastLossAt + policy.times.raised(for: workload).recovery
     }
 
     /// Whose grants win an attempt that begins at this instant.
     func grantQuorum(for workload: Workload, at instant: Instant, policy: Policy) -> GrantQuorum {
-        guard instant < recoveryEnd else { return GrantQuorum(majority: policy.quorum, voters: all) }
-        let recovering = all.filter { instant < nodes[$0].trust.memory.recoveryEnd(policy) }
+        guard instant < recoveryEnd(for: workload, policy: policy) else {
+            return GrantQuorum(majority: policy.quorum, voters: all)
+        }
+        let recovering = all.filter { instant < nodes[$0].trust.memory.recoveryEnd(for: workload, policy: policy) }
         return GrantQuorum(majority: policy.quorum, voters: distinct, recovering: recovering, workload: workload)
     }
 

@@ -47,7 +47,7 @@ extension LockSession {
         let number = machine.attempt.number
         effects.report(.attempt(id, number: Int(number)))
         let sent = effects.send(
-            command, to: effects.nodes.all, purpose: .attempt(id, number: number), for: request.workload)
+            command, to: effects.nodes.all, purpose: .attempt(id, number: number), for: request.attemptWorkload)
         machine.recordSent(to: sent.asked)
         return recordFailures(sent.failed, effects: &effects)
     }
@@ -85,7 +85,7 @@ extension LockSession {
     private func grantQuorum(_ effects: borrowing Effects) -> GrantQuorum {
         guard adoption == nil else { return GrantQuorum(majority: effects.policy.quorum, voters: effects.nodes.all) }
         var quorum = effects.nodes.grantQuorum(
-            for: request.workload, at: machine.attempt.askedAt, policy: effects.policy)
+            for: request.attemptWorkload, at: machine.attempt.askedAt, policy: effects.policy)
         quorum.unconfirmed = effects.nodes.unconfirmed(at: effects.context)
         return quorum
     }
@@ -142,7 +142,9 @@ extension LockSession {
             return nil
         }
         var refusal = refusal(reason, policy: effects.policy)
-        refusal.explainRecovery(of: grantQuorum(effects).recovering, in: machine.attempt.tally, effects: effects)
+        refusal.explainRecovery(
+            of: grantQuorum(effects).recovering, in: machine.attempt.tally, for: request.attemptWorkload,
+            effects: effects)
         let interruptedUntil = updateInterruption(effects) ? interruption.end : .distantPast
         let isRetried = refusals.decideRetry(
             of: machine.attempt, for: request, interruptedUntil: interruptedUntil, marking: &refusal,
@@ -253,11 +255,11 @@ extension LockSession {
     mutating func updateInterruption(_ effects: borrowing Effects) -> Bool {
         let policy = effects.policy
         var allowance = policy.quorumWait
-        if effects.nodes.hasHadQuarantine(since: requestedAt, for: request.workload, policy: policy) {
-            allowance = allowance + policy.times.length(after: .lostData, for: request.workload)
+        if effects.nodes.hasHadQuarantine(since: requestedAt, for: request.attemptWorkload, policy: policy) {
+            allowance = allowance + policy.times.length(after: .lostData, for: request.attemptWorkload)
         }
         let limit = interruption.limit(for: request, allowance: allowance, at: effects.context)
-        let end = effects.nodes.interruptionEnd(for: request.workload, limit: limit, at: effects.context)
+        let end = effects.nodes.interruptionEnd(for: request.attemptWorkload, limit: limit, at: effects.context)
         interruption.update(&request, until: end, at: effects.context)
         return effects.now <= limit
     }

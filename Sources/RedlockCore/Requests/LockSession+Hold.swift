@@ -150,7 +150,7 @@ extension LockSession {
     mutating func handleShortenedKeys(on node: Int, by shortening: Nanoseconds, effects: inout Effects) -> Outcome? {
         if machine.isAcquiring, machine.attempt.nodesWithKey.contains(node),
             let quarantine = effects.nodes.quarantine(
-                of: node, for: request.workload, at: machine.attempt.askedAt, policy: effects.policy)
+                of: node, for: request.attemptWorkload, at: machine.attempt.askedAt, policy: effects.policy)
         {
             return recordFailures([(node, .quarantined(quarantine, at: effects.now))], effects: &effects)
         }

@@ -2,11 +2,13 @@
 
 extension Refusal {
     /// Shows the votes of recovering nodes as failed, if the attempt has failed only because they do not count.
-    mutating func explainRecovery(of recovering: NodeSet, in tally: Tally, effects: borrowing Effects) {
+    mutating func explainRecovery(
+        of recovering: NodeSet, in tally: Tally, for workload: Workload, effects: borrowing Effects
+    ) {
         guard reason == .unavailable, !effects.policy.quorum.isOutOfReach(without: tally.failed) else { return }
         for node in recovering.subtracting(tally.declined) {
             votes[node] = .failed(
-                .quarantined(effects.nodes.recovery(of: node, policy: effects.policy), at: effects.now))
+                .quarantined(effects.nodes.recovery(of: node, for: workload, policy: effects.policy), at: effects.now))
         }
     }
 

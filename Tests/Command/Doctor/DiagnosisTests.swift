@@ -111,4 +111,18 @@ struct DiagnosisTests {
         // With a single node there is no majority to compare with.
         #expect(Self.diagnose(1) { $1.clockOffset = 3_000_000 }.findings.map(\.code) == [.clockOff, .noSpare])
     }
+
+    @Test(
+        "The doctor names the quarantine that a raised TTL needs",
+        arguments: [(60, nil, nil), (120, nil, 127), (120, 127, nil), (48, 36, 54), (30, 5, nil)]
+            as [(Int64, Int64?, Int?)])
+    func shortQuarantine(ttl: Int64, fixed: Int64?, needed: Int?) {
+        var settings = Settings.standard
+        if let fixed { settings.quarantineTimes = QuarantineTimes(all: .seconds(fixed)) }
+        var expected = Expectations()
+        expected.policy = Policy(settings, stores: [.redis])
+        expected.ttl = .seconds(ttl)
+        let finding = Self.diagnose(3, expected).findings.first { $0.code == .shortQuarantine }
+        #expect(finding.map { String($0.change.split(separator: " ")[2]) } == needed.map { "\($0)s" })
+    }
 }

@@ -77,16 +77,18 @@ struct VetoTests {
         }
     }
 
-    @Test("A job is granted by all nodes, or by a majority 36 s after the loss")
-    func job() {
+    @Test(
+        "A job is granted by all nodes, or by a majority when the recovery for its TTL ends",
+        arguments: [30, 48] as [Int64])
+    func job(ttl: Int64) {
         play { script in
             let first = attempt(script, workload: .job)
             script.run()
             #expect(script.wasGranted(first))
             script[server: 2].isReplica = true
             script.disconnect(2)
-            let second = script.acquire("second", workload: .job)
-            script.run(for: .milliseconds(32_999))
+            let second = script.acquire("second", ttl: .seconds(ttl), autoRenew: true, workload: .job)
+            script.run(for: .seconds(ttl) + .milliseconds(2_999))
             #expect(!script.wasGranted(second))
             script.run(for: .milliseconds(1))
             #expect(script.wasGranted(second))

@@ -109,6 +109,17 @@ struct ReclaimTests {
         }
     }
 
+    @Test("A job with a raised TTL has only 36 s to reclaim", arguments: [35, 37] as [Int64])
+    func raisedTTL(seconds: Int64) {
+        QuarantineTests.play { script in
+            script.acquire(ttl: .seconds(60), autoRenew: true, workload: .job)
+            script.run(for: .seconds(1))
+            script.pause(for: .seconds(seconds))
+            script.replace(0, by: Script.Server(name: "b", record: "b 2 lost-data 1700000002000"))
+            #expect(script.hasLoss == (seconds > 36))
+        }
+    }
+
     @Test("A late holder keeps its lock only with a quorum of other nodes", arguments: [false, true])
     func lateOnOneNode(hasQuorum: Bool) {
         play(nodes: 3) { script, _ in

@@ -78,7 +78,7 @@ final class NodeTrustTests {
     @Test("A node that is known to be new needs no recovery")
     func declaredEmpty() {
         show("a", record: record(of: "a", .declaredEmpty, age: 0))
-        #expect(trust.memory.recoveryEnd(policy) < now)
+        #expect(trust.memory.recoveryEnd(for: .job, policy: policy) < now)
     }
 
     @Test("A quarantine is reported when it begins, begins anew or gets worse")

@@ -80,6 +80,25 @@ struct QuarantineTests {
         }
     }
 
+    @Test(
+        "Only the automatic quarantine of a renewed job follows its TTL, from 36 s to 66 s",
+        arguments: [
+            (.job, 10, true, nil, 36), (.job, 48, true, nil, 54), (.job, 3_600, true, nil, 66),
+            (.job, 3_600, false, nil, 36), (.request, 48, true, nil, 3), (.job, 48, true, 5, 5),
+        ] as [(Workload, Int64, Bool, Int64?, Int64)])
+    func raisedTTL(workload: Workload, ttl: Int64, autoRenew: Bool, fixed: Int64?, wait: Int64) {
+        let times = fixed.map { QuarantineTimes(all: .seconds($0)) } ?? .standard
+        Self.play({ $0.quarantineTimes = times }) { script in
+            script[server: 0] = Script.Server(name: "restarted", record: "a 1 empty 0")
+            script.run()
+            let lock = script.acquire(ttl: .seconds(ttl), autoRenew: autoRenew, workload: workload)
+            script.run(for: .seconds(wait) - .milliseconds(1))
+            #expect(!script.wasGranted(lock))
+            script.run(for: .milliseconds(1))
+            #expect(script.wasGranted(lock))
+        }
+    }
+
     @Test("No attempt outlasts the quarantine", arguments: [(2_967, true), (2_968, false)] as [(Int64, Bool)])
     func slowAttempt(milliseconds: Int64, isGranted: Bool) {
         Self.play { script in

@@ -49,11 +49,13 @@ struct NodeMemory: Sendable {
     /// The error with which the node has refused that record. Its grants do not count until a probe finds a valid record.
     var writeError: String?
 
-    func recoveryEnd(_ policy: Policy) -> Instant { loss.noticedAt + policy.times.recovery }
+    func recoveryEnd(for workload: Workload, policy: Policy) -> Instant {
+        loss.noticedAt + policy.times.raised(for: workload).recovery
+    }
 
     /// The last recovery, which may be over.
-    func recovery(_ policy: Policy) -> Quarantine {
-        Quarantine(.recovering, since: loss.noticedAt, until: recoveryEnd(policy))
+    func recovery(for workload: Workload, policy: Policy) -> Quarantine {
+        Quarantine(.recovering, since: loss.noticedAt, until: recoveryEnd(for: workload, policy: policy))
     }
 
     /// The last quarantine, which may be over.
@@ -146,8 +148,7 @@ extension Quarantine {
         var memory = NodeMemory()
         let context = Context(now: now, policy: policy)
         _ = memory.observe(facts, isHandshake: true, askedAt: now, lastContact: .distantPast, at: context)
-        return [memory.quarantine(for: .job, policy: context.policy), memory.recovery(context.policy)].first {
-            now < $0.until
-        }
+        let periods = [memory.quarantine(for: .job, policy: policy), memory.recovery(for: .job, policy: policy)]
+        return periods.first { now < $0.until }
     }
 }
