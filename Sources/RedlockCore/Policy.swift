@@ -41,6 +41,8 @@ package final class Policy: Sendable {
     /// The shortest time between two dials of a ``Confirmation``: 0.5 s by default.
     let dialPause: Nanoseconds
     package let longestAttempt: Nanoseconds
+    /// By how much the ``nodeTimeout`` is below its default; see ``VetoTimeout``.
+    let vetoAllowance: Nanoseconds
 
     // MARK: Settings that apply unchanged
 
@@ -69,7 +71,9 @@ package final class Policy: Sendable {
         hasQueues = !quorum.isMetInOneList(by: all.filter { !stores[$0].hasAllModes })
         needingConfirmation = all.filter { settings.quarantines && stores[$0].canBeDeposed }
 
-        nodeTimeout = settings.nodeTimeout * stores.map(\.roundTrips).reduce(1, max)
+        let roundTrips = stores.map(\.roundTrips).reduce(1, max)
+        nodeTimeout = settings.nodeTimeout * roundTrips
+        vetoAllowance = max(Settings.standard.nodeTimeout * roundTrips - nodeTimeout, .zero)
         patience = Rules.patience(nodeTimeout: nodeTimeout)
         overloadDelay = min(max(patience * 2 / 3, nodeTimeout * 2), patience)
         outageWindow = (settings.connectTimeout + patience) * 2

@@ -194,6 +194,22 @@ extension FaultSchedule {
             """)
     }
 
+    /// The only node with a paused holder's key answers after the node timeout.
+    mutating func askBesideDistantKey() {
+        become(
+            """
+            nodes 3
+            clients 2
+            node-timeout 50ms
+            duration 40s
+            at 0s client 1 acquires
+            at 1s delay node 3 by 70ms
+            at 9s pause client 1
+            at 9.99s restart node 1,2 for 10ms without data
+            at 14s client 2 acquires wait 1m
+            """)
+    }
+
     /// Pauses a client while its grant is under way. Meanwhile the only node restarts empty, and grants to another client.
     mutating func delayGrant() {
         become(

@@ -77,6 +77,10 @@ extension Mutant {
                 "quarantine-ignores-ttl", summary: "a job with a raised TTL has the default quarantine",
                 killedBy: twoHolders, workload: { $0.exposeJobWithRaisedTTL() }),
             patched(
+                "short-timeout-ends-veto",
+                summary: "a recovery waits for a refusal only as long as a short node timeout",
+                killedBy: [.veto], workload: { $0.askBesideDistantKey() }),
+            patched(
                 "write-error-ignored", summary: "the quarantine runs while the node refuses writes",
                 killedBy: twoHolders,
                 workload: { $0.refuseWritesThroughQuarantine() }),

@@ -72,13 +72,14 @@ struct GrantQuorum: Sendable {
     /// The nodes that have a vote.
     let voters: NodeSet
     var recovering = NodeSet()
-    var workload = Workload.request
+    /// The nodes that keep their veto even if they fail: all for a job, and for a request those that ``VetoTimeout`` names.
+    var required = NodeSet()
     /// The nodes whose last ``Confirmation`` is so old that a successor may be granting already.
     var unconfirmed = NodeSet()
 
     /// - Parameter failed: The nodes that have given no vote that counts, and are not waited for.
     func isMet(by granted: NodeSet, failed: NodeSet) -> Bool {
-        let mustGrant = workload.isJob ? voters : voters.subtracting(failed)
+        let mustGrant = voters.subtracting(failed).union(required)
         let isUnanimous = mustGrant.subtracting(granted).isEmpty
         return majority.isMet(by: isUnanimous ? granted : granted.subtracting(recovering))
     }

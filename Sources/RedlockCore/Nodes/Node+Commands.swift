@@ -117,10 +117,13 @@ extension Node {
         }
     }
 
+    func nextTimeout(_ policy: Policy) -> Instant { trust.veto.postponing(inFlight.nextTimeout, policy: policy) }
+
     mutating func timeOutNextCommand(_ batch: inout Batch) {
         if !inFlight.hasLate { limit.recordStall() }
         if slowPeriod.recordTimeout(at: batch.now) { batch.report(.stalled(node: index)) }
         let late = inFlight.timeOutNext(at: batch.now)
+        trust.veto.recordTimeout(of: late, at: batch.context)
         let behindIt = inFlight.isStalled ? queued.markLate() : []
         fail([late] + behindIt, with: .timedOut, into: &batch)
     }

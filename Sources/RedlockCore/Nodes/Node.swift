@@ -295,7 +295,7 @@ extension Node {
         case .idle, .closed: return .distantFuture
         case .starting, .disconnected: return min(inAnyState, dialer.lateAt ?? dialer.retryAt)
         case .connected:
-            let timeout = min(inFlight.nextTimeout, inFlight.silenceDeadline(policy))
+            let timeout = min(nextTimeout(policy), inFlight.silenceDeadline(policy))
             return min(
                 min(inAnyState, timeout), min(retryDeadline, checkDeadline(isHolding: isHolding, policy: policy)))
         }
@@ -324,7 +324,7 @@ extension Node {
     private mutating func handleConnectionTimer(isHolding: Bool, receivedUntil: Instant, into batch: inout Batch)
         -> Bool
     {
-        if inFlight.nextTimeout <= receivedUntil {
+        if nextTimeout(batch.policy) <= receivedUntil {
             timeOutNextCommand(&batch)
         } else if inFlight.silenceDeadline(batch.policy) <= receivedUntil {
             disconnect(reason: "it stopped answering", kind: .unreachable, into: &batch)

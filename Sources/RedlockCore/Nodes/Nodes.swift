@@ -49,7 +49,10 @@ struct Nodes: Sendable {
         if hasLinkChanged || nodes[node].trust.aliasEnd <= batch.now { nodes.resolveAlias(of: node, into: &batch) }
         nodes[node].finishInput(availabilityBefore: before, isWanted: isWanted, into: &batch)
         if hasLinkChanged { listen(node, into: &batch) }
-        lastLossAt = max(lastLossAt, nodes[node].trust.memory.loss.noticedAt)
+        if lastLossAt < nodes[node].trust.memory.loss.noticedAt {
+            lastLossAt = nodes[node].trust.memory.loss.noticedAt
+            for other in all { nodes[other].trust.veto.recoveryEnd = lastLossAt + batch.policy.times.recovery }
+        }
         return result
     }
 
@@ -117,7 +120,10 @@ extension Nodes {
         }
         guard !canWin(at: context.now) else { return context.now }
         let changes = all.flatMap {
-            [grantsFrom($0), nodes[$0].trust.memory.recoveryEnd(for: workload, policy: context.policy)]
+            [
+                grantsFrom($0), nodes[$0].trust.memory.recoveryEnd(for: workload, policy: context.policy),
+                nodes[$0].trust.veto.mustGrantUntil,
+            ]
         }
         return changes.filter { context.now <= $0 && $0 <= limit && canWin(at: $0) }.min() ?? context.now
     }
@@ -218,7 +224,8 @@ extension Nodes {
             return GrantQuorum(majority: policy.quorum, voters: all)
         }
         let recovering = all.filter { instant < nodes[$0].trust.memory.recoveryEnd(for: workload, policy: policy) }
-        return GrantQuorum(majority: policy.quorum, voters: distinct, recovering: recovering, workload: workload)
+        let required = distinct.filter { workload.isJob || instant < nodes[$0].trust.veto.mustGrantUntil }
+        return GrantQuorum(majority: policy.quorum, voters: distinct, recovering: recovering, required: required)
     }
 
     /// Whether a vote that is sent to the node now would count; see ``Confirmation``.

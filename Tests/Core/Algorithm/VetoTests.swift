@@ -94,4 +94,51 @@ struct VetoTests {
             #expect(script.wasGranted(second))
         }
     }
+
+    // MARK: A short node timeout
+
+    /// As above, with a node timeout of 50 ms. Node 0 is on its first dial instead, so its recovery is not known yet.
+    private func playImpatiently(script: (Script) -> Void) {
+        QuarantineTests.play(nodes: 3, { $0.nodeTimeout = .milliseconds(50) }) { stage in
+            stage[server: 0].record = "node-0 1 first-use 1699999997000"
+            for node in 1...2 { stage.connected(node) }
+            stage.serve(1)
+            script(stage)
+        }
+    }
+
+    /// Lets time pass in which only nodes 0 and 1 answer.
+    private func runWithoutLastNode(_ script: Script, milliseconds: Int) {
+        for _ in 1...milliseconds {
+            script.advance(by: .milliseconds(1))
+            for node in 0...1 { script.serve(node) }
+        }
+    }
+
+    @Test("During recovery, a node has 500 ms to answer, whatever the node timeout")
+    func shortTimeout() {
+        playImpatiently { script in
+            script.connected(0)
+            let lock = attempt(script)
+            runWithoutLastNode(script, milliseconds: 499)
+            #expect(script.takeAnswers() == [])
+            runWithoutLastNode(script, milliseconds: 1)
+            #expect(script.wasGranted(lock))
+        }
+    }
+
+    @Test("A node that stalled before the recovery was known keeps its veto for 500 ms", arguments: [false, true])
+    func stalledBeforeRecovery(wasAsked: Bool) {
+        playImpatiently { script in
+            let early = wasAsked ? script.acquire() : nil
+            script.serve(1)
+            script.advance(by: .milliseconds(60))
+            script.connected(0)
+            let lock = early ?? script.acquire()
+            runWithoutLastNode(script, milliseconds: 439)
+            #expect(script.takeAnswers() == [])
+            runWithoutLastNode(script, milliseconds: 1)
+            #expect(script.wasGranted(lock))
+        }
+    }
 }

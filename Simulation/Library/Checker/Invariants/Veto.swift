@@ -1,7 +1,7 @@
 import RedlockCore
 
 /// If a request's majority depends on a recovering node, it waits for every node that is responsive or still on its first dial, and any
-/// refusal defeats it. No fault can excuse a violation.
+/// refusal defeats it. A node has at least 500 ms to answer, whatever the node timeout. No fault can excuse a violation.
 struct Veto: Monitor {
     /// An acquire on its way to one node.
     private struct Question {
@@ -28,7 +28,8 @@ struct Veto: Monitor {
         where questions[[Int(attempt), node]] == nil:
             questions[[Int(attempt), node]] = Question(
                 connection: run[client: client, node: node].connection,
-                timesOutAt: run.time(of: client) + Nanoseconds(run.options.nodeTimeout(of: client)))
+                timesOutAt: run.time(of: client)
+                    + max(Nanoseconds(run.options.nodeTimeout(of: client)), .milliseconds(500)))
         case .after(.executed(let command)) where command.isAcquire && command.effect == .errorReply:
             questions[[Int(command.attempt), command.node]]?.hasFailed = true
         case .after(.granted(let caller, _, let attempt, _, _, _)) where attempt >= 0:

@@ -9,6 +9,7 @@ struct NodeTrust: Sendable {
     private(set) var memory = NodeMemory()
     var confirmation = Confirmation()
     var clock = ClockWatch()
+    var veto = VetoTimeout()
     /// The servers that its address led to lately.
     var names = ServerNames()
     /// The node that has this server's vote, if it is another node.
