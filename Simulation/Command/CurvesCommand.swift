@@ -8,7 +8,7 @@ enum CurvesCommand {
     static let subcommand = Subcommand(
         "curves", summary: "checks faults of growing size against the documented limits",
         options: [
-            .init("limits", value: .text("FILE"), help: "page with the table of limits (\(page))"),
+            .init("limits", value: .text("FILE"), help: "Markdown page with the table of limits"),
             .init("svg", value: .output("FILE"), help: "draw the curves as one chart"),
         ],
         notes: """

@@ -340,4 +340,14 @@ struct ShutdownTests {
             #expect(script.sent(0).filter(\.isRelease).map(\.scriptMode) == [.digest, .source])
         }
     }
+
+    @Test("A shutdown does not wait for a node that requests have given up")
+    func longHang() {
+        play(nodes: 1, stores: [.mariaDB]) { script in
+            script.acquire(attempts: 1)
+            script.advance(by: script.policy.outageWindow)
+            script.shutdown()
+            #expect(script.isClosed)
+        }
+    }
 }

@@ -10,7 +10,7 @@ struct CommandsInFlight: Sendable {
     /// How many of those are not releases.
     private var lateVotes = 0
     private(set) var releases = 0
-    private var lastAnswerAt = Instant(nanoseconds: 0)
+    private(set) var lastAnswerAt = Instant(nanoseconds: 0)
     /// How long the last answer took.
     private(set) var lastDelay = Nanoseconds.zero
 

@@ -36,8 +36,6 @@ struct Dialer: Sendable {
         lastID = ConnectionID(number: 0, role: role)
     }
 
-    var isDialling: Bool { !open.isEmpty }
-
     /// When the oldest dial is given up.
     func expiry(_ policy: Policy) -> Instant {
         open.isEmpty ? .distantFuture : open[0].startedAt + policy.silenceTimeout
@@ -77,7 +75,7 @@ struct Dialer: Sendable {
     }
 
     mutating func endAll(_ batch: inout Batch) {
-        while isDialling { batch.directives.append(.endDial(node: node, remove(at: 0).id)) }
+        while !open.isEmpty { batch.directives.append(.endDial(node: node, remove(at: 0).id)) }
     }
 
     private mutating func remove(at index: Int) -> Dial {

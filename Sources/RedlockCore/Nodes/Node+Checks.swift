@@ -164,12 +164,13 @@ extension Node {
     }
 
     private func confirmationDeadline(_ policy: Policy) -> Instant {
-        // A server that answers commands, and was late with its last handshake, has a queue of handshakes. More would only lengthen it.
-        let isQueueing = dialer.isSlow && dialer.isDialling && !inFlight.isStalled
-        guard dialer.lateAt == nil, !isQueueing else { return .distantFuture }
+        guard dialer.lateAt == nil else { return .distantFuture }
         let forReplacement = trust.confirmation.due(from: replaceableFrom(policy), policy: policy)
         guard trust.needsConfirmation(policy) else { return forReplacement }
-        let overdueAt = inFlight.waitingSince + max(policy.dialPause, inFlight.usualDelay(policy))
+        // However slow the server is, a holder must find its successor within the quarantine.
+        let latest = inFlight.lastAnswerAt + policy.times.reaction * 2 / 3
+        let overdueAt = max(
+            inFlight.waitingSince + policy.dialPause, min(inFlight.waitingSince + inFlight.usualDelay(policy), latest))
         return min(forReplacement, trust.confirmation.due(overdueAt: overdueAt, policy: policy))
     }
 

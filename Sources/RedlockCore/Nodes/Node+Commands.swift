@@ -197,6 +197,6 @@ extension Node {
         // A pipelined link has already written its commands to the socket.
         let isHeldBack =
             !context.policy.stores[index].isPipelined && inFlight.hasUnawaitedWrites(includingLate: true)
-        return isHeldBack || retryDeadline < end
+        return isHeldBack && availability(at: context).expectedBy < .distantFuture || retryDeadline < end
     }
 }

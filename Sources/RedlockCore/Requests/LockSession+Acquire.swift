@@ -187,6 +187,8 @@ extension LockSession {
         guard machine.attempt.number > 0, adoption == nil else { return }
         var command = command(.release())
         command.entry = entry
+        // If the server lacked the script, the next attempt would come first, and take this key for that of another client.
+        command.scriptMode = .loaded
         effects.send(command, to: targets, purpose: .none)
     }
 

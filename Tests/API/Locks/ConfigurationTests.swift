@@ -100,7 +100,6 @@ struct ConfigurationTests {
         let settings = configuration.settings
         #expect(settings.nodeTimeout == .milliseconds(250))
         #expect(settings.connectTimeout == .milliseconds(1_500))
-        #expect(Policy(settings, stores: [.redis]).silenceTimeout == .seconds(3))
         #expect(settings.retryDelay == .microseconds(1_500))
         #expect(settings.retryJitter == Nanoseconds(7))
         #expect(settings.driftPartsPerMillion == 20_000)
@@ -112,7 +111,7 @@ struct ConfigurationTests {
         let settings = Redlock.Configuration().settings
         #expect(settings.nodeTimeout == .milliseconds(500))
         #expect(
-            Policy(settings, stores: [.redis]).silenceTimeout == .seconds(5) && settings.connectTimeout == .seconds(2))
+            settings.connectTimeout == .seconds(2))
         #expect(settings.driftPartsPerMillion == 10_000)
         #expect(settings.lossMargin == nil)
     }

@@ -175,4 +175,12 @@ struct ReleaseTests {
         }
     }
 
+    @Test("The release of a failed attempt loads its script, so that the next attempt cannot overtake it")
+    func failedAttemptLoadsScript() {
+        play(nodes: 1) { script in
+            script.acquire()
+            script.advance(by: script.policy.patience)
+            #expect(script.sent(0).filter(\.isRelease).map(\.scriptMode) == [.loaded])
+        }
+    }
 }

@@ -85,8 +85,8 @@ struct DialTests {
     }
 
     @Test(
-        "A slow server is dialled when it takes twice as long as last time, and after 6 s at the latest",
-        arguments: [(1_500, 3_000), (5_000, 6_000)])
+        "A slow server is dialled when it takes twice as long as last time, and 2 s after its last answer at the latest",
+        arguments: [(900, 1_800), (5_000, 2_000)])
     func slowServer(delay: Int64, silence: Int64) {
         play(nodes: 1, checks: .scripted) { script in
             script.run(for: .seconds(1))
@@ -110,6 +110,20 @@ struct DialTests {
             script.advance(by: .milliseconds(delay))
             script.serve(0)
             #expect(script.engine.health(at: script.now, trial: script.answers(trial)).hasQuorum == (delay == 900))
+        }
+    }
+
+    @Test("A holder goes on dialling after a late handshake, although its connection answers")
+    func afterLateHandshake() {
+        play(nodes: 1, checks: .scripted) { script in
+            script[server: 0].followingReplicas = nil
+            script.acquire(ttl: .seconds(30))
+            for tick in 1...70 {
+                script.advance(by: .milliseconds(100))
+                script.serve(0)
+                if tick == 40 { answerOldest(script) }
+            }
+            #expect(script.openDials(0).count == 2)
         }
     }
 }

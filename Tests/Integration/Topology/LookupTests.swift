@@ -116,7 +116,7 @@ extension LookupTests {
 
     private func sentinelLookup(at sentinels: [HostileServer], known: KnownServers) throws -> SentinelLookup {
         let address = try NodeAddress("sentinel://\(hosts(of: sentinels))/main")
-        return SentinelLookup(of: "main", at: address, known: known, onSwitch: nil)
+        return SentinelLookup(of: "main", at: address, known: known)
     }
 
     @Test(
@@ -150,8 +150,10 @@ extension LookupTests {
         let hung = try HostileServer(.sends(""))
         try await withClient { known, loop in
             for count in 1...2 {
-                try await loop.evaluate { try sentinelLookup(at: [hung], known: known).start { _ in } }
+                let lookup = try sentinelLookup(at: [hung], known: known)
+                try await loop.evaluate { lookup.start { _ in } }
                 try await eventually("it is dialled") { hung.connections.count == count }
+                try await loop.evaluate { lookup.close() }
             }
         }
     }
@@ -163,7 +165,8 @@ extension LookupTests {
         let address = try NodeAddress("sentinel://127.0.0.1:\(server.nodes[0].port)/main")
         var announced: [String] = []
         try await withClient { known, loop in
-            let lookup = SentinelLookup(of: "main", at: address, known: known) { announced.append($0.description) }
+            known.onSwitch = { announced.append($0.description) }
+            let lookup = SentinelLookup(of: "main", at: address, known: known)
             try await loop.evaluate { lookup.start { _ in } }
             for message in ["main a 1", "other a 1 b 2", "main a 1 b 0", "main a 1 c 3"] {
                 try await eventually("it has subscribed") {
@@ -174,6 +177,23 @@ extension LookupTests {
             try await loop.evaluate { lookup.close() }
         }
         #expect(announced == ["c:3"])
+    }
+
+    @Test("A lookup finishes although a fresh one has begun beside it", arguments: [false, true])
+    func concurrent(isCluster: Bool) async throws {
+        let server = try isCluster ? member() : sentinel(reaching: 3)
+        try await withClient { known, loop in
+            var finished = 0
+            try await loop.evaluate {
+                for _ in 1...2 {
+                    let lookup: any Lookup =
+                        try isCluster
+                        ? clusterLookup(at: [server], known: known) : sentinelLookup(at: [server], known: known)
+                    lookup.start { _ in finished += 1 }
+                }
+            }
+            try await eventually("both have ended") { try await loop.evaluate { finished == 2 } }
+        }
     }
 }
 
