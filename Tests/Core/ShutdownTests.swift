@@ -276,8 +276,11 @@ struct ShutdownTests {
             guard !isPipelined else { return }
             let first = script.connection(0)
             while script.connection(0) == first {
-                script.advance(to: script.nextDeadline)
-                if script.isConfirming(0) { script.answerConfirmation(0) }
+                if script.isConfirming(0) {
+                    script.answerConfirmation(0)
+                } else {
+                    script.advance(to: script.nextDeadline)
+                }
             }
             #expect(script.unanswered(0).map(\.isRelease) == [true] && !script.isClosed)
             if answers { script.reply(0, .released) } else { script.advance(by: script.policy.quorumWait) }
@@ -337,7 +340,7 @@ struct ShutdownTests {
             script.advance(by: script.policy.nodeTimeout)
             script.shutdown()
             script.advance(by: script.policy.nodeTimeout)
-            #expect(script.sent(0).filter(\.isRelease).map(\.scriptMode) == [.digest, .source])
+            #expect(script.sent(0).filter(\.isRelease).map(\.scriptMode) == [.loaded, .source])
         }
     }
 
