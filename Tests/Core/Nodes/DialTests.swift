@@ -126,4 +126,95 @@ struct DialTests {
             #expect(script.openDials(0).count == 2)
         }
     }
+
+    @Test("A late denial is forgotten once a dial has been silent for 30 s")
+    func silenceAfterLateDenial() {
+        play(nodes: 1, connected: false) { script in
+            script.advance(by: .seconds(3))
+            script.refuse(script.openDials(0)[0], of: 0, kind: .denied)
+            script.advance(by: .seconds(32))
+            #expect(script.engine.nodes.denying(at: script.now).isEmpty)
+        }
+    }
+
+    @Test("The refusal of an old dial begins no other while the latest is not late")
+    func refusalOfOldest() {
+        play(nodes: 1, connected: false) { script in
+            script.advance(by: .milliseconds(2_500))
+            script.refuse(script.openDials(0)[0], of: 0, kind: .refused)
+            script.advance(by: .seconds(1))
+            #expect(script.openDials(0).map(\.number) == [2])
+        }
+    }
+
+    @Test("Confirmations of a slow server are 500 ms apart, even with a shorter connect timeout")
+    func pauseAfterLateDial() {
+        play(nodes: 1, checks: .scripted) {
+            $0.connectTimeout = .milliseconds(100)
+        } script: { script in
+            script[server: 0].followingReplicas = nil
+            script.acquire(ttl: .seconds(30))
+            script.run(for: .seconds(1))
+            func serve(ticks: Int) {
+                for _ in 0..<ticks {
+                    script.advance(by: .milliseconds(100))
+                    script.serve(0)
+                }
+            }
+            for _ in 1...30 where !script.isConfirming(0) { serve(ticks: 1) }
+            serve(ticks: 2)
+            answerOldest(script)
+            for _ in 1...30 where !script.isConfirming(0) { serve(ticks: 1) }
+            serve(ticks: 3)
+            #expect(script.openDials(0).count == 1)
+        }
+    }
+
+    @Test("A request that waits for a confirmation ends although a slow server's dials hang")
+    func queuedBehindLateDial() {
+        play(nodes: 1, connected: false, checks: .scripted) { script in
+            script[server: 0].followingReplicas = nil
+            script.advance(by: .seconds(3))
+            answerOldest(script)
+            let lock = script.acquire(ttl: .seconds(30))
+            for _ in 1...100 {
+                script.serve(0)
+                script.advance(by: .milliseconds(100))
+            }
+            #expect(script.refusal(of: lock)?.reason == .unavailable)
+        }
+    }
+
+    @Test("A waiter listens again when a dial has replaced the connection")
+    func listenerAfterReplacement() {
+        playWaiter { script, _ in
+            let old = script.connection(0)
+            script.adminRequest(.trialWrite)
+            script.advance(by: .seconds(8))
+            script.answerConfirmation(0)
+            #expect(script.connection(0) != old && script.isBeingListenedTo(0))
+        }
+    }
+
+    @Test("A refused dial for subscriptions is repeated only after a pause")
+    func refusedListener() {
+        playWaiter(listening: 0..<4) { script, _ in
+            script.dropSubscriber(4)
+            script.advance(by: .milliseconds(1))
+            #expect(!script.isBeingListenedTo(4))
+            script.advance(by: ReconnectBackoff.firstDelay)
+            #expect(script.isBeingListenedTo(4))
+        }
+    }
+
+    @Test("Health counts a late minority, for which the trial write has not waited")
+    func healthWithLateMinority() {
+        play { script in
+            let trial = script.adminRequest(.trialWrite)
+            for node in 0..<2 { script.serve(node) }
+            script.advance(by: .milliseconds(600))
+            #expect(script.answers(trial) != nil)
+            #expect(script.engine.health(at: script.now, trial: script.answers(trial)).voting.count == 3)
+        }
+    }
 }
