@@ -51,7 +51,7 @@ extension Redlock {
         /// The time is for one round trip. If the list has a SQL server, a command may take three times as long, because it waits
         /// for the transaction under way. With etcd it may take four times as long.
         ///
-        /// The silence timeout is ten times this, and at least 3 s. If a node leaves a command unanswered for that
+        /// The silence timeout is ten times this, and at least 30 s. If a node leaves a command unanswered for that
         /// long, the client closes the connection and connects again. It does so sooner if the node answers on a new connection.
         public var nodeTimeout = Duration(Settings.standard.nodeTimeout)
 

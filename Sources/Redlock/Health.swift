@@ -5,7 +5,7 @@ extension Redlock {
     public struct Health: Hashable, Sendable {
         /// How many nodes are in the list, or in both lists together.
         public let nodes: Int
-        /// How many nodes vote now: they are connected, accept writes, answer within 3 s, and have at most 3 s of a quarantine left.
+        /// How many nodes vote now: they are connected, are confirmed as the primary, accept writes, answer within 3 s, and have at most 3 s of a quarantine left.
         public let voting: Int
         /// How many votes a lock needs: more than half of the nodes.
         public let quorum: Int

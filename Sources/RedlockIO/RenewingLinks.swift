@@ -77,10 +77,18 @@ package final class RenewingLinks: NodeLinks {
     private func open(_ node: Int, id: ConnectionID, _ handler: @escaping (LinkEvent) -> Void) {
         let isStale = nodes[node].isStale
         let isConfirmation = nodes[node].selected != nil
+        let credentials = nodes[node].last
         links.connect(node, id: id) { [self] event in
-            guard case .closed(let reason, kind: .denied) = event else { return handler(event) }
-            if isConfirmation { refreshCredentials(of: node) }
-            handler(.closed(reason: reason, kind: isStale ? .notReady : .denied))
+            switch event {
+            case .closed(let reason, kind: .denied):
+                if isConfirmation { refreshCredentials(of: node) }
+                handler(.closed(reason: reason, kind: isStale ? .notReady : .denied))
+            case .connected:
+                handler(event)
+                // Credentials that arrived during the dial have not reached this link.
+                if let last = nodes[node].last, last != credentials { links.use(last, at: node) }
+            default: handler(event)
+            }
         }
     }
 

@@ -1,5 +1,5 @@
-/// Resolves one node's host name on another thread, because `getaddrinfo` may block for many seconds. There is one
-/// lookup at a time. A reconnect joins the lookup that is running.
+/// Resolves one node's host name on another thread, because `getaddrinfo` may block for many seconds. Each resolver has one
+/// lookup at a time, and a new call joins the lookup that is running.
 package struct Resolver {
     package typealias Outcome = Result<[SocketAddress], SocketAddress.ResolveError>
 

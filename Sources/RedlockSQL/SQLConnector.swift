@@ -32,7 +32,7 @@ final class SQLConnector<Handle> {
         self.connect = connect
     }
 
-    /// Answers on the event loop, even if the caller has given up.
+    /// Answers on the event loop, even if the caller has given up. At the limit of threads, it answers before it returns.
     func dial(_ address: NodeAddress, _ answer: @escaping (Outcome) -> Void) {
         guard running < Self.threads else {
             return answer(.failure(DialFailure("\(running) earlier connection attempts still hang")))
@@ -46,5 +46,4 @@ final class SQLConnector<Handle> {
                 answer($0)
             })
     }
-
 }

@@ -24,15 +24,10 @@ package final class SQLLinks: NodeLinks {
     private var nodes: [Node]
 
     /// - Parameter addresses: Those of other stores are never used.
-    package init(
-        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous
-    ) {
+    package init(to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous) {
         self.loop = loop
         label = identity.label
-        nodes = addresses.map {
-            Node(
-                server: SQLServer($0, name: identity.connectionName, loop: loop))
-        }
+        nodes = addresses.map { Node(server: SQLServer($0, name: identity.connectionName, loop: loop)) }
     }
 
     /// Loads the client library of a node, and blocks for that long. Returns why it cannot be used.

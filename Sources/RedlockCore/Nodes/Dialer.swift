@@ -10,7 +10,7 @@ struct Dial: Sendable {
 ///
 /// A dial that hangs has two possible causes, and the client cannot tell them apart. If the server is slow, giving up wastes its work, and a
 /// fleet that repeats its TLS handshakes keeps it down. If the server has been replaced, only a fresh dial finds the successor. The rule:
-/// *a dial that exceeds the connect timeout is late, but stays open for 30 s. A fresh dial may then begin beside it, and the first to
+/// *a dial that exceeds the connect timeout is late, but stays open, the oldest for 30 s. A fresh dial may then begin beside it, and the first to
 /// reach a primary ends the others.*
 ///
 /// For example, a server hangs from 0 s, and dials begin at 1 s, 3 s and 5 s. If it resumes at 6 s, the dial from 1 s succeeds. If its

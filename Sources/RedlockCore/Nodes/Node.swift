@@ -171,8 +171,10 @@ extension Node {
                 of: dial, reason: error.text, kind: error.kind == .replica ? .turnedAway : .denied, into: &batch)
         case .success(let facts):
             dialer.endAll(&batch)
+            // Dials end whenever a connection begins or ends, so this one began in the present state.
             let canSelect = !isConnected || batch.policy.stores[index].canSelectAnyDial
             if isConnected { confirmOrDisconnect(by: dial, facts: facts, into: &batch) }
+            // A dial that is not selected is closed below.
             guard canSelect, !isConnected else { break }
             guard let permission = facts.missingPermission, batch.policy.quarantines else {
                 return select(dial, facts: facts, into: &batch)
