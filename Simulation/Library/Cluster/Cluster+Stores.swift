@@ -4,7 +4,7 @@ import RedlockCore
 // is the same.
 
 extension Cluster {
-    /// When the next command of a connection is carried out.
+    /// When the next command of a connection is carried out, or its rows become free.
     ///
     /// What gathers while a transaction is under way is the next one. A transaction that changes a row waits for those
     /// that change it already. So a client that gave up may still get the lock.
@@ -20,7 +20,9 @@ extension Cluster {
             if command.verb != nil { rows.append(SimulatedNode.resource(of: command)) }
         }
         for row in rows { begins = max(begins, nodes[node].rowLockedUntil[row]) }
-        let end = begins + SimulationOptions.transactionTime + nodes[node].serviceTime + nodes[node].fsyncTime
+        // Its duration is decided when it begins, so that a slow disk does not outlast its fault.
+        guard begins == now else { return begins }
+        let end = now + SimulationOptions.transactionTime + nodes[node].serviceTime + nodes[node].fsyncTime
         for row in rows { nodes[node].rowLockedUntil[row] = end }
         network.connections[index].transaction = (end, count)
         return end
