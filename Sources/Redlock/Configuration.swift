@@ -44,7 +44,7 @@ extension Redlock {
         ///
         /// A late node gets no new attempts until it has caught up, but its answers still count. A call that depends on late nodes
         /// waits for six times this time, up to 3 s, and never for less than this time itself. Automatic renewals wait for as long as
-        /// the lease is valid. So raise it only if answers take over 5 s. Keep it above the slowest node's usual delay: after other
+        /// the lease is valid. So raise it only if answers take over 3 s. Keep it above the slowest node's usual delay: after other
         /// nodes have lost data, a request waits only this long for the refusal of a node that still has the key. During that
         /// recovery, a value below 500 ms counts as 500 ms.
         ///

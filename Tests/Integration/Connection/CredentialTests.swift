@@ -190,4 +190,25 @@ struct CredentialTests {
         }
         #expect(error?.message.contains(words) == true && error?.message.contains(path) == false)
     }
+
+    @Test("Credentials that arrive during a dial are used on its connection")
+    func duringDial() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let server = cluster.nodes[0]
+        let address = try NodeAddress(cluster.urls[0])
+        let fetches = Locked(0)
+        Self.setPassword("secret", on: server)
+        server.command("CLIENT", "PAUSE", "1000")
+        let source = RenewingLinks.Source.closure {
+            Secret(user: fetches.withLock { exchange(&$0, with: 1) } == 0 ? "default" : "app", password: "secret")
+        }
+        let link = try BlockingLink {
+            let links = StoreLinks.make(to: [address], loop: $0, identity: .anonymous)
+            return RenewingLinks(links, sources: [source], loop: $0, interval: .milliseconds(100))
+        }
+        defer { link.end() }
+        try await eventually("it has signed in again") {
+            String(describing: server.command("CLIENT", "LIST")).contains("user=app")
+        }
+    }
 }
