@@ -107,10 +107,6 @@ package struct Refusal: Hashable, Sendable {
         case expired
         case cancelled
         case shutDown
-        /// The resource has another number of permits than the request says.
-        case otherPermits(Int)
-        /// A key without an expiry has the lock's name.
-        case permanentKey
     }
 
     /// What is ahead of a request in its own process.

@@ -18,7 +18,7 @@ extension StoredKeys {
     ) -> (answer: Answer, effect: Effect) {
         let want = Want(command.mode)
         let permit: UInt16? = if case .permit(let number, _) = command.mode { number } else { nil }
-        let isSharedHolders = keys[resource]?.form == .sharedHolders(want)
+        let isSharedHolders = keys[resource]?.admits(want) == true
         let isOther = !isSharedHolders && held(resource) != nil
         var others = isSharedHolders ? sharedHolders[resource].filter { $0.expiresAt >= wall } : []
         // A holder's command must match its permit too. An operator who breaks the lock knows only the owner ID.
@@ -62,8 +62,13 @@ extension StoredKeys {
         guard command.isAcquire else { return (own == nil ? .repaired : .granted, .nothing) }
         leave(command, resource: resource)
         serveHead(
-            after: command, resource: resource, mayShare: others.count < want.permits ?? .max, at: wall)
+            after: command, resource: resource, mayShare: room(for: want, beside: others) > 0, at: wall)
         return (.granted, .nothing)
+    }
+
+    /// How many more such requests can be granted. Permits beyond the number that a client names take none of its room.
+    private func room(for want: Want, beside holders: [SharedHolder]) -> Int {
+        want.permits.map { count in count - holders.count { $0.permit ?? 0 < count } } ?? .max
     }
 
     private func isTaken(_ permit: UInt16?, want: Want, others: [SharedHolder]) -> Bool {
@@ -75,10 +80,7 @@ extension StoredKeys {
         of command: Command, resource: Int, holders: [SharedHolder], permit: UInt16?, isOther: Bool, at wall: Int64
     ) -> Answer? {
         let want = Want(command.mode)
-        if isOther, permit != nil, case .sharedHolders(.permit(let count)) = keys[resource]?.form {
-            return .refused(.otherPermits(Int(count)))
-        }
-        let capacity = want.permits.map { $0 - holders.count } ?? .max
+        let capacity = room(for: want, beside: holders)
         let obstacle: Obstacle
         let end: Int64
         let owner: OwnerID?
@@ -115,7 +117,9 @@ extension StoredKeys {
     {
         for index in 0...Limits.passedWaiters {
             guard let other = entry(at: index, of: resource, before: command.order, wall: wall) else { return nil }
-            if other.waiter.want != Want(command.mode) || index + 1 >= capacity || index == Limits.passedWaiters {
+            if !other.waiter.want.canShare(with: Want(command.mode)) || index + 1 >= capacity
+                || index == Limits.passedWaiters
+            {
                 return other
             }
         }

@@ -81,7 +81,8 @@ extension StoredKeys {
                 ownerID: .anonymous, expiresAt: max(head.expiresAt, wall + 1), origin: Origin(attempt: -1))
             keys[resource]?.form = .reserved(order)
         }
-        let mustNotify = isFree ? form != .reserved(order) : mayShare && form == .sharedHolders(head.waiter.want)
+        let mustNotify =
+            isFree ? form != .reserved(order) : mayShare && keys[resource]?.admits(head.waiter.want) == true
         if mustNotify, order != command.order { published.append((resource, .turn(order))) }
     }
 
@@ -105,6 +106,10 @@ extension Command {
 }
 
 extension StoredKeys.Entry {
+    func admits(_ want: Want) -> Bool {
+        if case .sharedHolders(let kind) = form { kind.canShare(with: want) } else { false }
+    }
+
     /// The owner that a refusal names.
     var owner: OwnerID { form == .lock ? ownerID : .anonymous }
 }

@@ -32,7 +32,6 @@ extension Answer {
         let obstacle: Obstacle
         switch text(0) {
         case "low": return integer(1).map { .tooLow($0) }
-        case "permits": return integer(1).map { .refused(.otherPermits(Int($0))) }
         case "held": obstacle = .holder
         case "waiter": obstacle = .waiter
         case "name": obstacle = .name(UInt8(clamping: integer(4) ?? 0))

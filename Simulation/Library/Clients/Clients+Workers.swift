@@ -341,7 +341,7 @@ extension Clients {
         switch refusal.reason {
         case .unavailable: timeline.mark(.unavailable)
         case .expired: timeline.mark(.expiredWhileAcquiring)
-        case .heldByAnother, .denied, .cancelled, .shutDown, .otherPermits, .permanentKey: break
+        case .heldByAnother, .denied, .cancelled, .shutDown: break
         }
         if workers[worker].request?.maximumAttempts == refusal.attempts { timeline.mark(.attemptsSpent) }
         recordPause(refusal.pause, client: client, timeline: &timeline)

@@ -10,8 +10,6 @@ extension Refusal.Reason {
         case .expired: "the lease expired before a quorum had answered"
         case .denied: "access is denied"
         case .cancelled: "it was cancelled"
-        case .permanentKey: "its key never expires"
-        case .otherPermits(let count): "there are \(count) permits"
         case .shutDown: "the client was shut down"
         }
     }

@@ -36,10 +36,6 @@ extension Refusal {
         case .expired: "the attempt took longer than the TTL or the quarantine allows"
         case .cancelled: "the task was cancelled"
         case .shutDown: Loss.Reason.shutDown.message
-        case .otherPermits(let count): "it has \(count) permits now; all clients must name the same number"
-        case .permanentKey:
-            "a key with this name exists and never expires, so it is probably application data. Use another name, or set "
-                + "Configuration.keyPrefix on all clients"
         }
     }
 
@@ -65,7 +61,6 @@ extension Refusal.Reason {
         case .expired: .expired
         case .cancelled: .cancelled
         case .shutDown: .shutDown
-        case .otherPermits, .permanentKey: .invalidArgument
         }
     }
 }

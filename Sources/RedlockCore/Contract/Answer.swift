@@ -53,8 +53,6 @@ package enum Obstacle: Hashable, Sendable {
     case holder
     /// Of several names, the one at this position is held.
     case name(UInt8)
-    /// The resource has this number of permits, and the request names another.
-    case otherPermits(Int)
     /// The permit is taken. For each permit, whether it is free.
     case permitTaken(free: [Bool])
     /// The request could have the lock, but an earlier waiter comes first.
@@ -118,7 +116,6 @@ extension Answer {
         case .granted, .repaired, .released: .granted
         case .tooLow(let highest):
             highest < Limits.highestFencingToken ? .fencingTokenTooLow(highest) : .failed(.implausibleCounter(highest))
-        case .refused(.otherPermits(let count), _, _, _): .failed(.errorReply("the resource has \(count) permits"))
         case .refused: .heldByAnother
         case .missing: .missing
         case .failed(let error): .failed(error.failure)

@@ -67,6 +67,14 @@ package enum Want: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
+    /// Whether both can be held at the same time. Each permit is a lock of its own, so the number of permits may differ.
+    package func canShare(with other: Want) -> Bool {
+        switch (self, other) {
+        case (.share, .share), (.permit, .permit): true
+        default: false
+        }
+    }
+
     /// Nil unless it is a permit.
     package var permits: Int? { if case .permit(let count) = self { Int(count) } else { nil } }
 }

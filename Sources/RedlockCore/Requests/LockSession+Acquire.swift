@@ -137,8 +137,8 @@ extension LockSession {
     mutating func failAttempt(_ reason: Refusal.Reason, effects: inout Effects) -> Outcome? {
         let isDenied =
             request.endsIfDenied && effects.policy.quorum.isOutOfReach(without: effects.nodes.denying(at: effects.now))
-        guard !reason.isPermanent, !isDenied else {
-            abandon(reason.isPermanent ? reason : .denied, effects: &effects)
+        guard !isDenied else {
+            abandon(.denied, effects: &effects)
             return nil
         }
         var refusal = refusal(reason, policy: effects.policy)

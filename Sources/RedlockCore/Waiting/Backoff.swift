@@ -1,7 +1,8 @@
 // When a request that was refused asks again.
 //
 // The rule: *behind a holder, it waits for a notification, for the keys to expire, or for the fallback delay. After split votes or an
-// outage, it waits for a random time.* A notification only makes the next attempt earlier, so none has to arrive.
+// outage, it waits for a random time.* A notification only makes the next attempt earlier, so none has to arrive. Another library
+// sends none, so its key is polled at the retry delay.
 
 extension Rules {
     /// The pause after an outage. It is random, so that contenders do not come back in step.

@@ -9,8 +9,6 @@ struct Obstacles: Sendable {
     private var queued = NodeSet()
     /// Whether a node would grant, but for such a waiter.
     private var isKeptForWaiter = false
-    /// The nodes whose key never expires. This library sets no such key.
-    private(set) var permanent = NodeSet()
     private(set) var waitersAhead = 0
     /// When the first of the obstacles expires.
     private(set) var firstExpiry = Instant.distantFuture
@@ -27,7 +25,6 @@ struct Obstacles: Sendable {
         if ahead > 0 { queued.insert(node) }
         waitersAhead = max(waitersAhead, ahead)
         if let remaining, remaining < .forever { firstExpiry = min(firstExpiry, now + remaining + Self.expiryMargin) }
-        if remaining == .forever { permanent.insert(node) }
         switch (obstacle, mode) {
         case (.waiter, _):
             isKeptForWaiter = true

@@ -1,13 +1,11 @@
 /// Why an attempt was refused, and what follows from that for the request.
 ///
 /// The votes alone decide that an attempt is lost. What the nodes say beside them decides what the caller is told, and whether another
-/// attempt is of use: ``Obstacles`` tell a holder from split votes, and another number of permits ends the request.
+/// attempt is of use: ``Obstacles`` tell a holder from split votes.
 struct RefusalDetails: Sendable {
     /// Whether a node that refuses says why. After a plain SET it does not.
     private var areExplained = false
     private(set) var obstacles = Obstacles()
-    /// The nodes on which the resource has another number of permits than the request names, and these numbers.
-    private var otherPermits = (nodes: NodeSet(), counts: [Int]())
     /// How many attempts in a row have found no holder, with this one once it has failed.
     private var splits: UInt8 = 0
     /// The nodes that have notified the request while they were being asked.
@@ -26,27 +24,14 @@ struct RefusalDetails: Sendable {
 
     /// Records why a node refused. An obstacle that does not fit the mode counts as a holder.
     mutating func record(_ answer: Answer, of node: Int, mode: Mode, at now: Instant) {
-        guard areExplained, case .refused(let obstacle, _, _, _) = answer else { return }
-        guard case (.otherPermits(let count), .permit) = (obstacle, mode) else {
-            return obstacles.add(answer, of: node, mode: mode, at: now)
-        }
-        otherPermits.nodes.insert(node)
-        otherPermits.counts.append(count)
+        if areExplained { obstacles.add(answer, of: node, mode: mode, at: now) }
     }
 
-    /// Why an attempt is lost; nil while missing votes can still confirm another number of permits, or show a holder.
+    /// Why an attempt is lost; nil while missing votes can still show a holder.
     func reason(for tally: Tally, quorum grants: GrantQuorum) -> Refusal.Reason? {
         let quorum = grants.majority
-        // One broken node must not end the request, so more nodes must say so than are allowed to fail.
-        if quorum.isOutOfReach(without: obstacles.permanent) { return .permanentKey }
-        if let count = otherPermits.counts.mostCommon(by: { $0 }) {
-            let isConfirmed = quorum.isOutOfReach(without: otherPermits.nodes)
-            let nodesAgree = Set(otherPermits.counts).count == 1
-            guard tally.isComplete || (isConfirmed && nodesAgree) else { return nil }
-            if isConfirmed { return .otherPermits(count) }
-        }
         // It is an outage, and not contention, if a quorum is out of reach whatever the others say.
-        guard !grants.isOutOfReach(failed: tally.failed.union(otherPermits.nodes)) else { return .unavailable }
+        guard !grants.isOutOfReach(failed: tally.failed) else { return .unavailable }
         let mayShowHolder =
             areExplained && !obstacles.haveQuorum(quorum) && obstacles.haveQuorum(quorum, with: tally.pending)
         return mayShowHolder ? nil : .heldByAnother
@@ -101,7 +86,10 @@ extension RefusalDetails {
         let blocking = attempt.tally.refused.subtracting(obstacles.strayKeys(context.policy.quorum))
         guard notified.intersection(blocking).isEmpty else { return now }
         awaited = blocking
-        return min(obstacles.firstExpiry, now + Rules.fallbackDelay(fallback, random: random))
+        let delay =
+            refusal.isForeign
+            ? context.policy.retryDelay(random: random) : Rules.fallbackDelay(fallback, random: random)
+        return min(obstacles.firstExpiry, now + delay)
     }
 
     /// Notes that a node may be free. Returns whether to ask all nodes again.
@@ -127,9 +115,4 @@ extension RefusalDetails {
         }
         return obstacles.freePermits.choose(of: count, random: context.random())
     }
-}
-
-extension Refusal.Reason {
-    /// Whether waiting cannot change it.
-    var isPermanent: Bool { if case .otherPermits = self { true } else { self == .permanentKey } }
 }

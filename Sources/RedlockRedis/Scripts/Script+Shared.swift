@@ -1,6 +1,16 @@
 internal import RedlockCore
 
 extension Script {
+    /// Defines whether the value of a key stands for holders that a request can join. Clients may differ in their number of permits.
+    static let kindHelper = """
+        local function isKind(value, want)
+            if want == 'r' then
+                return value == '\(StoredValue.readers)'
+            end
+            return value and tonumber(want) and string.find(value, '^\(StoredValue.permitsPrefix)')
+        end
+        """
+
     /// Defines the functions for the holders of a shared lock or a semaphore. It needs ``keyHelpers``, `now`, and `permit`.
     ///
     /// The key of the lock names only the kind, and lasts as long as the last holder. The holders are a sorted set beside it, by their
@@ -9,9 +19,10 @@ extension Script {
         local key, holders, want = KEYS[1], KEYS[2], ARGV[2]
         local member = permit .. ' ' .. ARGV[1]
         local kind = want == 'r' and '\(StoredValue.readers)' or '\(StoredValue.permitsPrefix)' .. want
+        \(kindHelper)
         local value = readKey(key)
         -- If the holders were evicted, the key keeps everybody out until it expires.
-        local isOurKind = value == kind and redis.call('ZCARD', holders) > 0
+        local isOurKind = isKind(value, want) and redis.call('ZCARD', holders) > 0
         local isOtherKind = value and not isOurKind
 
         local function expiryOf(name)
@@ -19,15 +30,18 @@ extension Script {
             return expiry and expiry >= now and expiry
         end
 
-        -- Returns the owner of each permit that is taken, how many are taken, and when the first of them expires.
+        -- Returns the owner of each permit that is taken, how many of this client's permits are taken, and when the first holder expires.
         local function takenPermits()
-            local owners = {}
+            local owners, count = {}, 0
             local rows = isOurKind and want ~= 'r' and redis.call('ZRANGEBYSCORE', holders, now, '+inf', 'WITHSCORES') or {}
             for index = 1, #rows, 2 do
                 local taken, rest = string.match(rows[index], '^(%w*) ?(.*)')
                 owners[taken] = ownerOf(rest)
+                if (tonumber(taken) or 0) < tonumber(want) then
+                    count = count + 1
+                end
             end
-            return owners, #rows / 2, tonumber(rows[2])
+            return owners, count, tonumber(rows[2])
         end
 
         local function deleteHolders()
@@ -69,7 +83,7 @@ extension Script {
     ///
     /// - KEYS: the name; its holders; its wait queue.
     /// - ARGV: 1 to 5 of ``queueHelpers``; the TTL in ms; the permit, or `r`.
-    /// - Returns `OK`; `{'permits', count}` if the semaphore has another number of permits; or a refusal. Its reason is `held`, `waiter`,
+    /// - Returns `OK`, or a refusal. Its reason is `held`, `waiter`,
     ///   or `permit` with a digit for each permit: 1 if it is free.
     package static let acquireShared = Script(
         """
@@ -91,7 +105,8 @@ extension Script {
         local function firstNotPassed(room)
             for index = 0, \(Limits.passedWaiters) do
                 local waiter = waiterAt(queue, index, beforeRequest)
-                if not waiter or waiter.want ~= want or index + 1 >= room or index == \(Limits.passedWaiters) then
+                local isSameKind = waiter and (waiter.want == want or tonumber(waiter.want) and tonumber(want))
+                if not isSameKind or index + 1 >= room or index == \(Limits.passedWaiters) then
                     return waiter
                 end
             end
@@ -99,8 +114,7 @@ extension Script {
 
         checkMemory(key)
         if isOtherKind then
-            local permits = want ~= 'r' and value ~= kind and tonumber(string.match(value, '^\(StoredValue.permitsPrefix)(%d+)$'))
-            return permits and {'permits', permits} or refuse('held', redis.call('PTTL', key), ownerOf(value))
+            return refuse('held', redis.call('PTTL', key), ownerOf(value))
         end
         local owners, taken, firstExpiry = takenPermits()
         local room = want == 'r' and math.huge or want - taken

@@ -70,6 +70,8 @@ extension Script {
             end
         end
 
+        \(kindHelper)
+
         -- Notifies the head if it can have the lock now. A free key is reserved for it, so that a plain SET NX fails.
         -- mayShare: whether the holders may have room for one more of their kind.
         local function serveHead(key, queue, mayShare)
@@ -81,8 +83,7 @@ extension Script {
             if not value then
                 redis.call('SET', key, '\(StoredValue.reservedPrefix)' .. head.order, 'PX', math.max(head.left, 1))
             end
-            local kind = head.want == 'r' and '\(StoredValue.readers)' or '\(StoredValue.permitsPrefix)' .. head.want
-            local isNews = not value and reservedFor ~= head.order or mayShare and value == kind
+            local isNews = not value and reservedFor ~= head.order or mayShare and isKind(value, head.want)
             if isNews and head.order ~= request.order then
                 redis.pcall('PUBLISH', '\(Channel.prefix)' .. key .. ' ' .. head.channel, head.order)
             end

@@ -91,29 +91,6 @@ struct KeptKeyTests {
         }
     }
 
-    @Test(
-        "A permit count mismatch on a single node does not fail a request",
-        arguments: [Mode.shared, .permit(0, of: 2)],
-        [Answer.refused(.otherPermits(7)), .error("PERMITS it has 7")])
-    func onePermanentRefusal(mode: Mode, reply: Answer) {
-        play { script in
-            let lock = script.acquire(mode: mode)
-            script.reply(0, reply)
-            script.reply(1...2, .granted)
-            #expect(script.isGranted(lock))
-        }
-    }
-
-    @Test("A permit count mismatch reports the count that most nodes have")
-    func otherPermits() {
-        play { script in
-            script.acquire(mode: .permit(0, of: 3))
-            script.reply(0, .refused(.otherPermits(77)))
-            script.reply(1...2, .refused(.otherPermits(2)))
-            #expect(refusal(script) == .otherPermits(2))
-        }
-    }
-
     /// A letter for each node: a long lock with one of two owner IDs, a short one, a foreign key, no key, or `-` for no answer.
     private func keys(_ letters: String) -> [KeyReport?] {
         let values: [Character: StoredValue] = [

@@ -492,4 +492,19 @@ struct WaitingTests {
             #expect(script.unsubscriptions(0) == 1)
         }
     }
+
+    @Test(
+        "Another library's key is polled at the retry delay, because its release sends no notification",
+        arguments: [false, true])
+    func foreignHolder(isForeign: Bool) {
+        play(nodes: 1) { script in
+            let lock = script.acquire(wait: .seconds(60))
+            for _ in 1...3 {
+                script.refuseAll { _ in .refused(remaining: .forever, owner: isForeign ? .foreign : OwnerID(number: 7))
+                }
+            }
+            script.run(for: .milliseconds(500))
+            #expect(script.wasGranted(lock) == isForeign)
+        }
+    }
 }

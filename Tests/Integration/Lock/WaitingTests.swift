@@ -292,18 +292,13 @@ struct WaitingTests {
         #expect(!denied.isEmpty && denied.count == Set(denied).count)
     }
 
-    @Test("a key without an expiry fails a waiting request only if it makes a quorum impossible")
-    func permanentKey() async throws {
-        let cluster = try await startCluster(nodes: 3)
+    @Test("Another library's key without an expiry is a held lock")
+    func foreignKey() async throws {
+        let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.forTest(cluster.urls)
         cluster.nodes[0].command("SET", "r", "data")
-        cluster.nodes[1].command("SET", "r", "data", "EX", "600")
-        #expect(try await redlock.tryLock("r") == nil)
-        cluster.nodes[1].command("PERSIST", "r")
-        let error = await #expect(throws: RedlockError.self) {
-            try await redlock.acquire("r", waitingUpTo: .seconds(600))
-        }
-        #expect(error?.code == .invalidArgument)
+        let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("r", waitingUpTo: .zero) }
+        #expect(error?.code == .heldByAnother && error?.description.contains("keyPrefix") == true)
         await redlock.shutdown()
     }
 }

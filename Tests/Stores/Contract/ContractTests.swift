@@ -16,7 +16,7 @@ struct ContractTests {
     ]
 
     /// Every reason for a refusal, on stores that have all kinds of locks.
-    private static let obstacles: Set = ["holder", "name", "otherPermits", "permitTaken", "waiter"]
+    private static let obstacles: Set = ["holder", "name", "permitTaken", "waiter"]
 
     /// Slow with the package traits: each store starts twice, and a key of etcd takes 10 s to expire.
     @Test(

@@ -122,7 +122,8 @@ extension Story {
     /// An acquire has a fresh owner ID, as each attempt has.
     private mutating func take(_ ttl: Int64, _ number: Int64, _ random: inout SplitMix64) -> Command {
         let others: [Mode] = [
-            .shared, .shared, .permit(0, of: 2), .permit(1, of: 2), .permit(1, of: 3), .several, .several,
+            .shared, .shared, .permit(0, of: 2), .permit(1, of: 2), .permit(1, of: 3), .permit(2, of: 3), .several,
+            .several,
         ]
         let mode = random.choose(others + Array(repeating: .exclusive, count: store.hasAllModes ? 5 : 60))
         let ways: [Verb.Acquisition] = [.contended, .fenced(proposedToken: number), .plain]
