@@ -20,9 +20,6 @@ package enum Limits {
     /// Attempts in a row whose votes may be split before the nodes count as unavailable.
     package static let splitVotes: UInt8 = 10
 
-    /// For how long a request for several names keeps a free one reserved before it first gives way.
-    package static let firstReservation = Nanoseconds.seconds(2)
-
     /// Waiters that a reader or a request for a permit may pass, because they do not exclude it.
     package static let passedWaiters = 64
 

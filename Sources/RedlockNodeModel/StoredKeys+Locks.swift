@@ -52,16 +52,18 @@ extension StoredKeys {
     private mutating func release(_ command: Command, resources: [Int], at wall: Int64) -> (
         answer: Answer, effect: Effect
     ) {
-        var deleted: Entry?
-        for resource in resources {
-            let entry = held(resource).flatMap {
-                $0.ownerID == command.ownerID && $0.form == .lock ? $0 : nil
-            }
+        let deleted = resources.map { resource in
+            held(resource).flatMap { $0.ownerID == command.ownerID && $0.form == .lock ? $0 : nil }
+        }
+        let first = deleted.compactMap(\.self).first
+        var command = command
+        // All names were free on this node, so a request for several has no queue to wait in.
+        if resources.count > 1, first != nil { command.entry?.milliseconds = 0 }
+        for (resource, entry) in zip(resources, deleted) {
             if entry != nil { forget(resource) }
-            deleted = deleted ?? entry
             afterRelease(command, resource: resource, isDeleted: entry != nil, at: wall)
         }
-        return deleted.map { (.released, .deleted($0)) } ?? (.missing, .nothing)
+        return first.map { (.released, .deleted($0)) } ?? (.missing, .nothing)
     }
 
     private mutating func acquire(
@@ -77,17 +79,16 @@ extension StoredKeys {
         return (token.map { accept($0, resources: resources) } ?? .granted, .set(over: nil))
     }
 
-    /// Why an acquire is refused; nil if it is granted. A request that is refused joins the queue of each name.
+    /// Why an acquire is refused; nil if it is granted. A request that is refused joins the queue of the name that is in its way.
     private mutating func refusal(of command: Command, resources: [Int], at wall: Int64) -> Answer? {
-        let awaited = command.entry?.awaitedName.flatMap { held(resources[Int($0)]) == nil ? nil : Int($0) }
-        let taken = awaited ?? resources.firstIndex { held($0) != nil }
+        let taken = resources.firstIndex { held($0) != nil }
         guard
             let name = taken
                 ?? resources.firstIndex(where: { entry(at: 0, of: $0, before: command.order, wall: wall) != nil })
         else { return nil }
         let obstacle: Obstacle = taken == nil ? .waiter : resources.count == 1 ? .holder : .name(UInt8(name))
         for resource in resources {
-            let waitsHere = awaited == nil || resource == resources[name]
+            let waitsHere = resource == resources[name]
             if waitsHere { join(command, resource: resource, at: wall) } else { leave(command, resource: resource) }
             serveHead(after: command, resource: resource, mayShare: false, at: wall)
         }

@@ -52,8 +52,7 @@ package struct CommandFormatter {
             let queues = names.map(Command.SideKey.queue.beside)
             add(Script.acquire, keys: names + queues + (acquisition.proposedToken == nil ? [] : counters), for: command)
             addRequest(command)
-            let awaited = command.entry?.awaitedName.map { Int64($0) + 1 } ?? 0
-            add([milliseconds, awaited, acquisition.proposedToken].compactMap { $0.map(String.init) })
+            add([milliseconds, acquisition.proposedToken].compactMap { $0.map(String.init) })
         case .release(.nothing):
             add(Script.release, as: command.scriptMode, keyCount: 2 * names.count)
             for name in names { add(name) }

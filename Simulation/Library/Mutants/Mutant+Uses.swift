@@ -39,7 +39,7 @@ extension Mutant {
                     $0.options.think = SimulationOptions.milliseconds(8_000)
                 }),
             patched(
-                "reservation-never-ends", summary: "a request for several names keeps the free ones reserved for ever",
+                "free-names-are-reserved", summary: "a request for several names keeps the free ones reserved",
                 killedBy: [.idle],
                 workload: {
                     $0.waitInQueue(for: .several)

@@ -3,6 +3,8 @@
 /// If waiters raced for a released lock, they would split the votes, and a distant one would starve. The rule: *each node keeps the
 /// waiters in an order that they bring along, grants only to the head, and notifies it when the name is free.* A waiter renews its
 /// entry with each attempt, so one that does not come is dropped. A queue can only refuse: losing it costs order, and never safety.
+///
+/// A request for several names waits only in the queue of the first name that it cannot have, so it never blocks the others.
 package enum WaitQueue {
     /// The place of a request among all waiters, which is the same on every node. The lower order goes first.
     package struct Order: Hashable, Comparable, Sendable, CustomStringConvertible {
@@ -43,8 +45,6 @@ package enum WaitQueue {
         package var order: Order
         /// For how long the node keeps the request in the queue, if it refuses it or deletes its key. With zero it leaves.
         package var milliseconds: Int32
-        /// The position of one of several names. While that name is held, the request waits in its queue only: see ``Reservation``.
-        package var awaitedName: UInt8?
 
         package init(order: Order = .last, milliseconds: Int32 = 0) {
             self.order = order

@@ -241,15 +241,16 @@ extension LockSession {
         wait = .nextAttempt(at: now < request.deadline ? min(instant, request.deadline) : instant)
     }
 
-    /// Returns whether the request has to ask again at once, to change its entries in the queues.
+    /// Returns whether the request has to ask again at once, to get its entries in the queues.
     private mutating func updateQueuePosition(after refusal: Refusal, effects: inout Effects) -> Bool {
         guard effects.policy.hasQueues, refusal.reason == .heldByAnother, !refusal.isSplit else {
             return false
         }
         // An entry needs the nodes' clocks, which the first attempt reads. If they cannot be read, only the second attempt is hurried.
-        guard var state = queue, state.hasEntries else { return machine.attempt.number == 1 }
-        defer { queue = state }
-        return state.updatePosition(of: id, after: refusal, effects: &effects)
+        guard queue?.hasEntries == true else { return machine.attempt.number == 1 }
+        let id = id
+        queue?.reportPosition(of: id, after: refusal, effects: &effects)
+        return false
     }
 
     /// Returns whether the request has time left to wait for the nodes.

@@ -6,7 +6,6 @@
 struct QueueState: Sendable {
     /// What the commands of the last attempt say. The order is `last` until the nodes' clocks are known.
     private(set) var entry = WaitQueue.Entry()
-    private var reservation = Reservation()
     /// The number of waiters ahead that was reported last.
     private var reportedAhead: Int?
 
@@ -34,13 +33,9 @@ struct QueueState: Sendable {
         entry.milliseconds = waits ? Int32(clamping: lifetime.millisecondsRoundedUp) : 0
     }
 
-    /// Reports a new position. Returns whether the request gives up its ``Reservation`` now.
-    mutating func updatePosition(of lock: LockID, after refusal: Refusal, effects: inout Effects) -> Bool {
+    mutating func reportPosition(of lock: LockID, after refusal: Refusal, effects: inout Effects) {
         if reportedAhead != refusal.waitersAhead { effects.report(.queued(lock, behind: refusal.waitersAhead + 1)) }
         reportedAhead = refusal.waitersAhead
-        let givesWay = reservation.update(heldName: refusal.takenName, at: effects.now)
-        entry.awaitedName = reservation.awaitedName
-        return givesWay
     }
 
     /// Takes the request out of the queues, where no release of its own does. The command has a new owner ID, so it deletes no key.

@@ -4,21 +4,20 @@ extension Script {
     /// Acquires the exclusive locks of one name or several, all or none, unless a waiter comes first.
     ///
     /// - KEYS: the names; their wait queues; with a fencing token, their counters and the low-water mark.
-    /// - ARGV: 1 to 5 of ``queueHelpers``; the TTL in ms; the index of the awaited name, from 1, or 0 for none; optionally the fencing
-    ///   token that is proposed.
+    /// - ARGV: 1 to 5 of ``queueHelpers``; the TTL in ms; optionally the fencing token that is proposed.
     /// - Returns `OK`; `{'low', highest}` if the locks are set but the fencing token is too low; or a refusal. Its reason is `held`,
-    ///   `waiter`, or for several names `name`, with the position of a held one: the awaited one, or else the first.
+    ///   `waiter`, or for several names `name`, with the position of the first held one.
     package static let acquire = Script(
         """
         \(keyHelpers)
         \(queueHelpers)
         \(fencingHelpers)
-        local ttl, awaited, proposal = ARGV[6], tonumber(ARGV[7]), ARGV[8]
+        local ttl, proposal = ARGV[6], ARGV[7]
         local count = proposal and (#KEYS - 1) / 3 or #KEYS / 2
 
         local function refuse(reason, index, value, ...)
             for name = 1, count do
-                if reason == 'name' and index == awaited and name ~= awaited then
+                if name ~= index then
                     leave(KEYS[count + name])
                 else
                     join(KEYS[count + name])
@@ -29,17 +28,13 @@ extension Script {
         end
 
         checkMemory(KEYS[1])
-        local heldIndex, heldValue
         for index = 1, count do
             local value = readKey(KEYS[index])
-            if value and (not heldIndex or index == awaited) then
-                heldIndex, heldValue = index, value
+            if value and count > 1 then
+                return refuse('name', index, value, index - 1)
+            elseif value then
+                return refuse('held', index, value)
             end
-        end
-        if heldIndex and count > 1 then
-            return refuse('name', heldIndex, heldValue, heldIndex - 1)
-        elseif heldIndex then
-            return refuse('held', 1, heldValue)
         end
         for index = 1, count do
             if waiterAt(KEYS[count + index], 0, beforeRequest) then
@@ -83,6 +78,10 @@ extension Script {
         end
 
         \(queueHelpers)
+        -- All names were free on this node, so a request for several has no queue to wait in.
+        if count > 1 and result == 1 then
+            request.lifetime = 0
+        end
         for index = 1, count do
             afterRelease(KEYS[index], KEYS[count + index], deleted[index])
         end

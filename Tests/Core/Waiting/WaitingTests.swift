@@ -233,24 +233,6 @@ struct WaitingTests {
         }
     }
 
-    @Test("A multi-resource waiter queues only for the held name after 2 s, and for the next after 4 s")
-    func givesWay() {
-        play(nodes: 1) {
-            $0.fallbackDelay = .milliseconds(100)
-        } script: { script in
-            script.acquire(wait: .seconds(60), names: ["a", "b"])
-            var awaited: [UInt8?] = []
-            for second in 1...9 {
-                for _ in 1...100 {
-                    script.refuseAll { _ in .refused(.name(second <= 4 ? 0 : 1), milliseconds: 60_000) }
-                    script.advance(by: .milliseconds(10))
-                }
-                awaited.append(script.sent(0).last(where: \.isAcquire)?.entry?.awaitedName)
-            }
-            #expect(awaited == [nil, nil, 0, 0, nil, nil, nil, nil, 1])
-        }
-    }
-
     @Test(
         "Only without wait queues, a process backs off after passing a lock around for the fallback delay",
         arguments: [true, false])

@@ -70,7 +70,6 @@ extension Story {
         var command = takes.isEmpty || choice < 10 ? take(ttl, number, &random) : followUp(ttl, number, &random)
         if Bool.random(using: &random) { command.scriptMode = .source }
         if command.isAcquire || command.verb == .release() { command.entry = entry(&random) }
-        if command.mode == .several { command.entry?.awaitedName = random.choose([nil, 0, 1]) }
         return command
     }
 

@@ -44,8 +44,9 @@ struct ArrivalOrder: Monitor {
             run.now - max(caller.askedAt, answeredAt[[caller.client, caller.resource], default: 0]) > run.arrivalBound
         let isEnding =
             (caller.request.deadline - run.time(of: caller.client)).count < run.arrivalBound || run.isHopeless(caller)
-        let hasGivenWay = caller.request.mode == .several && run.now - caller.askedAt >= Limits.firstReservation.count
-        return caller.phase == .waiting && isFirstInProcess && hasArrived && !isEnding && !hasGivenWay
+        // A request for several names waits in one queue only, so requests for its other names pass it.
+        return caller.phase == .waiting && isFirstInProcess && hasArrived && !isEnding
+            && caller.request.mode != .several
             && caller.request.maximumAttempts == nil
     }
 }

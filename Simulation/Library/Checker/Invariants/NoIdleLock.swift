@@ -47,12 +47,12 @@ struct NoIdleLock: Monitor {
         return !mayBeBlocked && competitors.count(where: \.hasKeys) < run.options.capacity(of: resource)
     }
 
-    /// A request for several names may keep the free ones reserved only for a time.
+    /// A request for several names does not keep the free ones reserved.
     private func checkReservation(against loser: ObservedCaller, in run: RunState, findings: inout Findings) {
         guard run.options.use(of: loser.resource) == .several, loser.request.maximumAttempts == nil else { return }
-        // With nothing new for this long, each waiter has used up its first reservation.
+        // With nothing new for this long, each waiter is in the queue of a held name.
         let settledBy =
-            loser.askedAt - Limits.firstReservation.count - 2 * run.options.fallbackDelay - run.handOverBound
+            loser.askedAt - 2 * run.options.fallbackDelay - run.handOverBound
         let others = run.callers.filter { $0.ticket > 0 && $0.ticket != loser.ticket && $0.resource == loser.resource }
         let competitors = run.competitors(of: loser)
         guard competitors.count == 1, let waiter = competitors.first, waiter.phase == .waiting,
