@@ -48,8 +48,8 @@ extension Redlock.LockKind where Held == Redlock.Lease {
     /// One of a number of permits. There are never more holders than permits, and ``Lease/permit`` is the number of the permit.
     /// A permit has no fencing token.
     ///
-    /// - Parameter count: 1 to 256. All clients must name the same number. While somebody holds a permit, another number is an
-    ///   error that names the right one.
+    /// - Parameter count: 1 to 256. Clients may name different numbers, as in a rolling deploy. The holders then never exceed
+    ///   the largest.
     public static func permit(of count: Int) -> Self { Self(form: .permit(of: count)) }
 
     /// An exclusive lock that keeps other clients out for a minimum time, even if it is released earlier.

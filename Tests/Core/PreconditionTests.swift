@@ -46,7 +46,9 @@ struct PreconditionTests {
             for _ in 1...2 { queue.remove(0) }
         }
         all["a request joins once"] = {
-            for _ in 1...2 { $0.waiting.join(0, key: $0.key, deadline: .distantFuture, at: $0.batch.context) }
+            for _ in 1...2 {
+                $0.waiting.join(0, key: $0.key, want: .whole, deadline: .distantFuture, at: $0.batch.context)
+            }
         }
         all["a contention is left idle"] = { $0.contentions.remove(0) }
         all["the generator was lent"] = { _ = $0.batch.context.random() }

@@ -26,7 +26,7 @@ package struct Checker: Sendable {
 
     package init(_ schedule: FaultSchedule, evidence: Evidence = .everything, tracing: Bool = false) {
         run = RunState(schedule, evidence: evidence)
-        // A user may describe a network or a load under which no lock can be quick.
+        // A user may describe a network or a load under which no lock can be quick. Deadlines hold even then.
         let judgesProgress = schedule.options.load == nil
         let isLibrary = schedule.options.lock == .library
         findings = Findings(judgesProgress: judgesProgress, isLibrary: isLibrary, tracing: tracing)
@@ -37,13 +37,13 @@ package struct Checker: Sendable {
         if evidence == .everything {
             all += [
                 Validity(), QuarantineRule(), Veto(), Ownership(), RepairRule(), Answers(), RequestLimits(),
-                ReportedTimes(),
+                ReportedTimes(), Deadlines(),
                 LossNotice(), ClientClockGain(), RunOnce(), MinimumHolds(),
             ]
         }
         if evidence == .everything, judgesProgress {
             all += [
-                Liveness(schedule.options), Deadlines(), NoOrphans(), NoPolling(), Retention(), BoundedQuarantine(),
+                Liveness(schedule.options), NoOrphans(), NoPolling(), Retention(), BoundedQuarantine(),
                 NoStarvation(),
             ]
             if schedule.isCalm { all += [ArrivalOrder(), NoIdleLock(), OneWinner()] }

@@ -18,8 +18,10 @@ extension Clients {
                 worker, resource: workers[worker].resource, ttl: options.ttl, wait: load.wait,
                 autoRenew: options.autoRenewing > 0, limits: RequestLimits(), network: &network, timeline: &timeline)
         case .held where left > 0 && !workers[worker].isLost:
-            // The last write leaves early enough to arrive before the work ends.
-            checkAndWrite(worker, in: max(min(options.checkToWrite, left - Self.writeTime), 1), timeline: &timeline)
+            if options.use(of: workers[worker].resource) == .plain {
+                // The last write leaves early enough to arrive before the work ends.
+                checkAndWrite(worker, in: max(min(options.checkToWrite, left - Self.writeTime), 1), timeline: &timeline)
+            }
             plan(worker, in: min(options.checkToWrite, left), timeline: &timeline)
         default: endWork(worker, network: &network, timeline: &timeline)
         }

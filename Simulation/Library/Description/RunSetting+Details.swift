@@ -41,6 +41,7 @@ extension RunSetting {
         RunSetting("workers", for: \.workersPerClient, as: .number(in: 1...Load.concurrencyLimit)),
         RunSetting("uses", for: \.uses, as: Notation<ResourceUse>.word.list()),
         RunSetting("permits", for: \.permits, as: .number(in: 1...64)),
+        RunSetting("readers", for: \.readers, as: .percentage()),
         RunSetting("has-capacity", for: \.hasCapacity, as: .onOff),
         RunSetting("longest-hold", for: \.hold, as: .time(atLeast: 1_000)),
         RunSetting("longest-think", for: \.think, as: .time()),

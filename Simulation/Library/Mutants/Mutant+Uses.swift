@@ -49,6 +49,18 @@ extension Mutant {
                     $0.options.fallbackDelay = SimulationOptions.milliseconds(1_000)
                 }),
             patched(
+                "shared-requests-take-turns",
+                summary: "the readers of a process ask one at a time, even after their deadlines", killedBy: [.answers],
+                workload: {
+                    $0.waitInQueue(for: .shared)
+                    $0.options.clients = 1
+                    $0.options.workersPerClient = 26
+                    $0.options.readers = 1_000
+                    $0.options.delay = SimulationOptions.milliseconds(100)
+                    $0.options.nodeTimeout = SimulationOptions.milliseconds(500)
+                    $0.options.wait = 0
+                }),
+            patched(
                 "readers-ignore-writers", summary: "a node lets a reader in beside a writer", killedBy: twoHolders,
                 workload: { $0.use(as: .shared) }),
             patched(

@@ -45,7 +45,7 @@ extension Randomness {
         case .kept:
             guard chance(perMille: 500) else { return (.exclusive, nil) }
             return (.exclusive, chance(perMille: 700) ? Nanoseconds(1 + below(options.memory)) : nil)
-        case .shared: return (chance(perMille: 600) ? .shared : .exclusive, nil)
+        case .shared: return (chance(perMille: options.readers) ? .shared : .exclusive, nil)
         case .permits: return (.permit(0, of: UInt16(options.permits)), nil)
         // Whoever wants one name asks for a plain lock.
         case .several: return (.exclusive, nil)

@@ -34,6 +34,8 @@ package struct SimulationOptions: Hashable, Sendable {
     package var uses: [ResourceUse] = []
     /// The number of permits of each resource that has any.
     package var permits = 2
+    /// Of 1000 requests for a resource with readers and writers, how many read.
+    package var readers: Int64 = 600
     /// How many nodes, starting with the last, put requests at random places in their queues, and forget their queues.
     package var lyingQueues = 0
     /// What each node runs. A shorter list is repeated, and an empty one means Redis.

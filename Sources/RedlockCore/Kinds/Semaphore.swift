@@ -20,26 +20,41 @@ struct FreePermits: Sendable {
         counts.contains { $0 > 0 && Int($0) + unknown >= quorum.least }
     }
 
-    /// One of the permits that are free on most nodes; any permit if nothing is known.
-    func choose(of count: UInt16, random: UInt64) -> UInt16 {
+    /// The permits that are free on most nodes; all permits if nothing is known.
+    func best(of count: UInt16) -> [UInt16] {
         let most = counts.max() ?? 0
-        let choice = most > 0 ? counts.indices.filter { counts[$0] == most } : Array(0..<Int(count))
-        return UInt16(choice[Int(random % UInt64(choice.count))])
+        return (0..<count).filter { most == 0 || counts[Int($0)] == most }
     }
 }
 
-/// The permit that this process released last. A worker that asks again finds it free at its first try.
-struct ReleasedPermit: Sendable {
-    private var last: (key: [UInt8], mode: Mode)?
+/// The permits that the requests of this process hold or are asking for, so that they do not compete for the same one.
+struct LocalPermits: Sendable {
+    /// By the key of the semaphore, and by the index of the request. For look-up only.
+    private var inUse: [[UInt8]: Set<UInt16>] = [:]
+    private var ofRequest: [Int: (key: [UInt8], permit: UInt16)] = [:]
+    /// A worker that asks again finds this permit free at its first try.
+    private var lastReleased: (key: [UInt8], permit: UInt16)?
 
-    mutating func remember(_ request: AcquireRequest) {
-        if case .permit = request.mode { last = (request.key, request.mode) }
+    /// Chooses a permit that no other request here uses, or else any candidate.
+    mutating func choose(among candidates: [UInt16], of key: [UInt8], for index: Int, random: UInt64) -> UInt16 {
+        let used = inUse[key] ?? []
+        let unused = candidates.filter { !used.contains($0) }
+        guard !unused.isEmpty else { return candidates[Int(random % UInt64(candidates.count))] }
+        let released = lastReleased?.key == key ? lastReleased.take()?.permit : nil
+        let permit = unused.first { $0 == released } ?? unused[Int(random % UInt64(unused.count))]
+        inUse[key, default: []].insert(permit)
+        ofRequest[index] = (key, permit)
+        return permit
     }
 
-    /// Returns it once, if it is a permit of this semaphore.
-    mutating func take(for key: [UInt8], of count: UInt16) -> UInt16? {
-        guard case .permit(let permit, of: count)? = last?.mode, last?.key == key else { return nil }
-        last = nil
-        return permit
+    /// Call it when an attempt has failed, or the request is over.
+    mutating func giveBack(_ index: Int) {
+        guard !ofRequest.isEmpty, let (key, permit) = ofRequest.removeValue(forKey: index) else { return }
+        inUse[key]?.remove(permit)
+        if inUse[key]?.isEmpty == true { inUse[key] = nil }
+    }
+
+    mutating func recordRelease(of request: AcquireRequest) {
+        if case .permit(let permit, _) = request.mode { lastReleased = (request.key, permit) }
     }
 }

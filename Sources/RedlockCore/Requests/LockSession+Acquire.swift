@@ -206,20 +206,19 @@ extension LockSession {
 
 extension LockSession {
     /// Renews the request's place in the nodes' wait queues, and chooses a permit.
-    mutating func prepareContendedAttempt(releasedPermit: inout ReleasedPermit, effects: inout Effects) {
+    ///
+    /// - Parameter waits: Whether the request stays in those queues if it is refused.
+    mutating func prepareContendedAttempt(waits: Bool, permits: inout LocalPermits, effects: inout Effects) {
         if effects.policy.hasQueues {
             var state = queue ?? QueueState()
-            state.updateEntry(for: request, requestedAt: requestedAt, effects: &effects)
+            state.updateEntry(for: request, requestedAt: requestedAt, waits: waits, effects: &effects)
             queue = state
         }
         guard case .permit(let previous, let count) = request.mode else { return }
-        let released = releasedPermit.take(for: request.key, of: count)
-        let free = refusals.choosePermit(of: count, after: previous, at: &effects.context)
-        if machine.attempt.number == 0, let released {
-            request.mode = .permit(released, of: count)
-        } else {
-            request.mode = .permit(free, of: count)
-        }
+        let candidates = refusals.permitsToTry(of: count, after: previous, quorum: effects.policy.quorum)
+        let permit = permits.choose(
+            among: candidates, of: request.key, for: Int(id.index), random: effects.context.random())
+        request.mode = .permit(permit, of: count)
     }
 
     /// Plans the next attempt. Returns whether it is to begin at once.
@@ -247,7 +246,7 @@ extension LockSession {
             return false
         }
         // An entry needs the nodes' clocks, which the first attempt reads. If they cannot be read, only the second attempt is hurried.
-        guard queue?.hasEntries == true else { return machine.attempt.number == 1 }
+        guard queue?.hasEntries == true else { return machine.attempt.number == 1 || queue?.entry.order != .last }
         let id = id
         queue?.reportPosition(of: id, after: refusal, effects: &effects)
         return false

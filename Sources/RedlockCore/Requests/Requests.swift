@@ -7,7 +7,7 @@ struct Requests: Sendable {
     private(set) var waiting = Waiting()
     private(set) var backlog = Backlog()
     private var counters = FencingCounters()
-    private var releasedPermit = ReleasedPermit()
+    private var permits = LocalPermits()
 
     var isHolding: Bool { locks.heldCount > 0 }
     var deadline: Instant { min(locks.deadlines.first?.deadline ?? .distantFuture, waiting.deadline) }
@@ -25,7 +25,8 @@ extension Requests {
         let key = ResourceKey(bytes: request.key, isList: request.mode == .several)
         // Behind a holder of this process, the request waits for that holder, and not for the nodes.
         if !waiting.isHeld(key) { locks[index].updateInterruption(effects) }
-        waiting.join(index, key: key, deadline: locks[index].request.deadline, at: effects.context)
+        waiting.join(
+            index, key: key, want: Want(request.mode), deadline: locks[index].request.deadline, at: effects.context)
         takeTurns(effects: &effects)
     }
 
@@ -45,7 +46,7 @@ extension Requests {
 
     mutating func release(_ lock: LockID, effects: inout Effects) {
         guard let index = locks.index(of: lock) else { return }
-        releasedPermit.remember(locks[index].request)
+        permits.recordRelease(of: locks[index].request)
         locks[index].release(effects: &effects)
     }
 
@@ -120,7 +121,10 @@ extension Requests {
         let isContended =
             locks[index].machine.attempt.number > 0 || locks[index].request.mode != .exclusive
             || locks[index].queue != nil || waiting.isListening(for: index)
-        if isContended { locks[index].prepareContendedAttempt(releasedPermit: &releasedPermit, effects: &effects) }
+        if isContended {
+            locks[index].prepareContendedAttempt(
+                waits: !waiting.isCompanion(index), permits: &permits, effects: &effects)
+        }
         let unfenced: Verb.Acquisition = isContended ? .contended : .plain
         let acquisition: Verb.Acquisition = token.map { .fenced(proposedToken: $0) } ?? unfenced
         followUp(locks[index].acquire(acquisition, effects: &effects), of: index, effects: &effects)
@@ -151,10 +155,14 @@ extension Requests {
             if locks.heldCount >= groupSize {
                 Backlog.staggerFirstRenewal(of: &locks[index].machine, group: index / groupSize)
             }
-            waiting.recordGrant(index, isShared: locks[index].request.mode.hasSharedHolders, at: effects.context)
+            waiting.recordGrant(index, at: effects.context)
         case .refused(let refusal): waiting.recordRefusal(index, refusal: refusal)
         case .retry(let refusal):
-            waiting.recordRefusal(index, refusal: refusal)
+            permits.giveBack(index)
+            if waiting.recordRefusal(index, refusal: refusal) {
+                locks[index].wait = .queued
+                break
+            }
             if refusal.reason == .heldByAnother,
                 locks[index].request.deadline > effects.now + Limits.shortestWatchedWait
             {
@@ -196,7 +204,10 @@ extension Requests {
             locks[index].recordRenewalVote(vote, reply: reply, from: node, round: round, effects: &effects)
         case .repair(_, let round): locks[index].recordRepair(vote, from: node, round: round, effects: &effects)
         case .lookup:
-            if let refusal = locks[index].recordLookup(reply?.answer, from: node, policy: effects.policy) {
+            // A companion has gone back to the queue, where it gets the answer of the head.
+            if waiting.ahead(of: index) == nil,
+                let refusal = locks[index].recordLookup(reply?.answer, from: node, policy: effects.policy)
+            {
                 waitForHolder(index, refusal: refusal, effects: &effects)
             }
         case .release: locks[index].recordReleaseVote(vote, from: node, effects: &effects)
@@ -299,7 +310,10 @@ extension Requests {
                 locks[index].sendRenewal(effects: &effects)
             }
             if locks[index].machine.hasUnsentRenewal { backlog.addRenewal(of: locks[index], policy: effects.policy) }
-            if !locks[index].machine.isHeld, !locks[index].machine.isUndecided { waiting.leave(index) }
+            if !locks[index].machine.isHeld, !locks[index].machine.isUndecided {
+                waiting.leave(index)
+                permits.giveBack(index)
+            }
             if backlog.isStale(locks[index]) { backlog.remove(index) }
             locks.settle(index, policy: effects.policy)
         }

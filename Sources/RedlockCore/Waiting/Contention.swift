@@ -1,13 +1,15 @@
 /// The requests of this process for one resource.
 ///
 /// If all of them asked the nodes, they would compete with each other. The rule: *they queue in order, and only the head asks the
-/// nodes or holds the lock.* A request whose wait ends in the queue gets the answer that the head got last.
+/// nodes or holds the lock.* A request whose wait ends in the queue gets the answer that the head got last. Readers and requests
+/// for permits do not compete, so they may ask together: see ``Companions``.
 struct Contention: Sendable {
     let key: ResourceKey
     /// The index of the request that asks the nodes or holds the lock; nil between two of them.
     var head: Int?
     var isHeld = false
-    var queue = WaiterQueue()
+    private(set) var queue = WaiterQueue()
+    var companions = Companions()
     /// The queued requests whose wait is over, and whose answer is not known yet. For look-up only.
     var overdue: Set<Int> = []
     /// What the nodes last said, if it answers queued requests too.
@@ -26,7 +28,14 @@ struct Contention: Sendable {
 
     var isIdle: Bool { head == nil && queue.isEmpty }
 
+    mutating func enqueue(_ index: Int) {
+        queue.append(index)
+        companions.candidate = companions.candidate ?? index
+    }
+
     mutating func dequeue(_ index: Int) {
+        if companions.candidate == index { companions.candidate = queue.next(after: index) }
+        companions.remove(index)
         queue.remove(index)
         overdue.remove(index)
         // A burst of requests leaves no large buffer behind.

@@ -15,7 +15,7 @@ struct QueueState: Sendable {
     var leavingEntry: WaitQueue.Entry { WaitQueue.Entry(order: entry.order) }
 
     /// Prepares the entry for an attempt that begins now.
-    mutating func updateEntry(for request: AcquireRequest, requestedAt: Instant, effects: inout Effects) {
+    mutating func updateEntry(for request: AcquireRequest, requestedAt: Instant, waits: Bool, effects: inout Effects) {
         if let arrival = effects.nodes.wallClock(at: requestedAt, into: &effects.batch) {
             // After the nodes' clocks were set back, all later requests would come first.
             if entry.order.arrival > arrival + ClockWatch.interval {
@@ -29,8 +29,8 @@ struct QueueState: Sendable {
         // The entry outlasts any pause between two attempts, but not the wait.
         let left = request.deadline - effects.now
         let lifetime = min(effects.policy.fallbackDelay * 2, left) + Limits.entryMargin
-        let waits = left > .zero && entry.order != .last
-        entry.milliseconds = waits ? Int32(clamping: lifetime.millisecondsRoundedUp) : 0
+        let hasEntries = waits && left > .zero && entry.order != .last
+        entry.milliseconds = hasEntries ? Int32(clamping: lifetime.millisecondsRoundedUp) : 0
     }
 
     mutating func reportPosition(of lock: LockID, after refusal: Refusal, effects: inout Effects) {

@@ -101,18 +101,18 @@ extension RefusalDetails {
         return machine.state == .idle && awaited.contains(node)
     }
 
-    /// Chooses the permit for the next attempt.
+    /// The permits among which the next attempt chooses.
     ///
     /// While some permit may be free, a refusal counts as split votes, and the request tries one permit after the other. It remembers
     /// those that turn out to be held, so that the search ends. Any other outcome starts the search anew.
-    mutating func choosePermit(of count: UInt16, after previous: UInt16, at context: inout Context) -> UInt16 {
+    mutating func permitsToTry(of count: UInt16, after previous: UInt16, quorum: Quorum) -> [UInt16] {
         let isNewSearch = splits == 0
-        let isPreviousHeld = obstacles.haveQuorum(context.policy.quorum)
+        let isPreviousHeld = obstacles.haveQuorum(quorum)
         if isNewSearch {
             obstacles.freePermits.held = []
         } else if isPreviousHeld {
             obstacles.freePermits.held.append(previous)
         }
-        return obstacles.freePermits.choose(of: count, random: context.random())
+        return obstacles.freePermits.best(of: count)
     }
 }

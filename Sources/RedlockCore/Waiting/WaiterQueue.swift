@@ -18,6 +18,9 @@ struct WaiterQueue: Sendable {
     private var oldest: Int { links[Self.sentinel]!.newer }
     private var newest: Int { links[Self.sentinel]!.older }
 
+    /// The next newer request; nil after the newest.
+    func next(after index: Int) -> Int? { index == newest ? nil : links[index]?.newer }
+
     func contains(_ index: Int) -> Bool { links[index] != nil }
 
     mutating func append(_ index: Int) {

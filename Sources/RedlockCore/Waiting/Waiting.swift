@@ -28,6 +28,7 @@ struct Waiting: Sendable {
     private var contentions = ContentionTable()
     /// By the index of the request.
     private var members: [Member] = []
+    private var wants: [Want] = []
     /// The requests that are alone, by ``ResourceKey/shortDigest``, which takes less memory than the key. For look-up only, because
     /// the order of a dictionary differs between runs.
     private var uncontended: [Int32: Int32] = [:]
@@ -69,8 +70,12 @@ struct Waiting: Sendable {
 
 extension Waiting {
     /// Adds a request. A turn follows.
-    mutating func join(_ index: Int, key: ResourceKey, deadline: Instant, at context: borrowing Context) {
-        while members.count <= index { members.append(.none) }
+    mutating func join(_ index: Int, key: ResourceKey, want: Want, deadline: Instant, at context: borrowing Context) {
+        while members.count <= index {
+            members.append(.none)
+            wants.append(.whole)
+        }
+        wants[index] = want
         guard case .none = members[index] else { preconditionFailure("a request joins once") }
         precondition(vacated.isEmpty, "the last input has been settled")
         // If the digests collide, the other request is for another resource. A contention does it no harm.
@@ -86,10 +91,28 @@ extension Waiting {
             members[index] = .contending(entry, isQueued: false)
             turns.append((index, .tryNow))
         } else {
-            contentions[entry].queue.append(index)
+            contentions[entry].enqueue(index)
             members[index] = .contending(entry, isQueued: true)
+            admitCompanions(entry)
+            guard !isCompanion(index) else { return }
             turns.append((index, .queued(behind: contentions[entry].queue.count)))
             if deadline <= context.now { endWait(of: index) }
+        }
+    }
+
+    /// Whether the request is asking the nodes from its place in the queue.
+    func isCompanion(_ index: Int) -> Bool {
+        contention(of: index).map { contentions[$0].companions.asking.contains(index) } == true
+    }
+
+    private mutating func admitCompanions(_ entry: Int) {
+        guard let head = contentions[entry].head else { return }
+        while let next = contentions[entry].companions.candidate, wants[next] == wants[head],
+            contentions[entry].companions.haveRoom(for: wants[head])
+        {
+            contentions[entry].companions.candidate = contentions[entry].queue.next(after: next)
+            contentions[entry].overdue.remove(next)
+            if contentions[entry].companions.add(next) { turns.append((next, .tryNow)) }
         }
     }
 
@@ -114,10 +137,11 @@ extension Waiting {
             retire(entry, effects: &effects)
             return true
         }
+        if !isCompanion(next) { turns.append((next, turnOfNewHead(entry, at: &effects.context))) }
         contentions[entry].dequeue(next)
         contentions[entry].head = next
         members[next] = .contending(entry, isQueued: false)
-        turns.append((next, turnOfNewHead(entry, at: &effects.context)))
+        admitCompanions(entry)
         return true
     }
 
@@ -130,25 +154,40 @@ extension Waiting {
         return .pause(until: context.now + context.policy.retryDelay(random: context.random()))
     }
 
-    /// - Parameter isShared: Whether others can hold the resource beside it, so that the next request may ask.
-    mutating func recordGrant(_ index: Int, isShared: Bool, at context: borrowing Context) {
-        if case .alone(let key, _) = member(index) {
-            members[index] = .alone(key, isHeld: true)
-        } else if let entry = contention(of: index) {
+    /// A shared holder leaves, so that the next request may ask.
+    mutating func recordGrant(_ index: Int, at context: borrowing Context) {
+        switch member(index) {
+        case .none: return
+        case .alone(let key, _): members[index] = .alone(key, isHeld: true)
+        case .contending(let entry, isQueued: true): contentions[entry].companions.recordGrant(toHead: false)
+        case .contending(let entry, isQueued: false):
             contentions[entry].isHeld = true
             contentions[entry].latestRefusal = nil
             contentions[entry].busySince = min(contentions[entry].busySince, context.now)
-            if !isShared { answerOverdue(entry) }
+            contentions[entry].companions.recordGrant(toHead: true)
+            // An overdue request asks now, or is refused. If it waited for more outcomes, its answer would have no deadline.
+            admitCompanions(entry)
+            answerOverdue(entry)
         }
-        if isShared { leave(index) }
+        if wants[index] != .whole { leave(index) }
     }
 
-    /// Notes a refusal of the head. Split votes answer no other request, until they count as an outage.
-    mutating func recordRefusal(_ index: Int, refusal: Refusal) {
-        guard let entry = contention(of: index) else { return }
-        contentions[entry].latestRefusal = refusal.isSplit && refusal.reason == .heldByAnother ? nil : refusal
+    /// Split votes answer no other request, until they count as an outage.
+    ///
+    /// - Returns: Whether the request was a companion, and now waits in the queue.
+    @discardableResult
+    mutating func recordRefusal(_ index: Int, refusal: Refusal) -> Bool {
+        guard let entry = contention(of: index) else { return false }
         contentions[entry].busySince = .distantFuture
+        guard !refusal.isSplit || refusal.reason != .heldByAnother else {
+            if !isCompanion(index) { contentions[entry].latestRefusal = nil }
+            return false
+        }
+        contentions[entry].latestRefusal = refusal
         answerOverdue(entry)
+        contentions[entry].companions.recordRefusal(refusal.reason)
+        contentions[entry].companions.candidate = contentions[entry].queue.first
+        return contentions[entry].companions.remove(index)
     }
 
     /// Ends the wait of a queued request. If nothing is known yet, its answer follows when the head has one.
@@ -273,6 +312,7 @@ extension Waiting {
         let end = effects.now + Limits.contentionLinger
         contentions[index].latestRefusal = nil
         contentions[index].busySince = .distantFuture
+        contentions[index].companions = Companions()
         contentions[index].lingersUntil = end
         lingering.append((contentions.id(of: index), end))
     }
@@ -297,6 +337,7 @@ extension Waiting {
         case .alone(let key, let isHeld):
             guard uncontended[key.shortDigest] == Int32(index), contentions.index(of: key) == nil else { return nil }
             return isHeld ? .held : .asking
+        case .contending where isCompanion(index): return .asking
         case .contending(let entry, isQueued: true): return contentions[entry].queue.contains(index) ? .queued : nil
         case .contending(let entry, isQueued: false):
             guard contentions[entry].head == index else { return nil }

@@ -195,19 +195,16 @@ struct WaitQueueTests {
         await redlock.shutdown()
     }
 
-    @Test("A multi-resource waiter reserves a free resource, but later yields it to avoid a deadlock")
+    @Test("A request that waits for several names does not block the free one")
     func several() async throws {
         let scene = try Scene(processes: 2)
         let b = try await scene.processes[0].acquire("b", ttl: .seconds(60), autoRenew: true)
         let both = await scene.queue(1, as: 1, ["a", "b"])
-        #expect(try await scene.isRefused(0, "a", .exclusive))
-        #expect(try await scene.processes[0].status(of: "a").state == .reserved)
-        let nested = await scene.queue(0, as: 2, "a")
-        await scene.clock.advance(by: .seconds(6))
-        try await nested.value
+        #expect(try await scene.processes[0].status(of: "a").state == .free)
+        try await scene.processes[0].withLock("a", waitingUpTo: .zero) { _ in }
         await b.release()
         try await scene.end([both])
-        #expect(scene.order == [0, 1])
+        #expect(scene.order == [1])
     }
 
     @Test("queueLength ignores an in-memory node that returns only errors")

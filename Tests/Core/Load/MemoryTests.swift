@@ -45,7 +45,7 @@ struct MemoryTests {
         let indices = 0..<Limits.keptElements + above
         for index in indices {
             deque.append(index)
-            contention.queue.append(index)
+            contention.enqueue(index)
             contention.overdue.insert(index)
         }
         for _ in indices { contention.dequeue(deque.removeFirst()) }

@@ -202,17 +202,20 @@ struct PermitTests {
         await redlock.shutdown()
     }
 
-    @Test("A mismatched permit count is an error that states the current count", arguments: Store.all)
+    @Test("Clients with different numbers of permits share the larger one", arguments: Store.all)
     func otherNumber(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.client(), try nodes.client())
-        try await one.withLock("p", .permit(of: 3), ttl: .seconds(10)) { _ in
-            let error = await #expect(throws: RedlockError.self) {
-                try await other.withLock("p", .permit(of: 4), ttl: .seconds(10), waitingUpTo: .seconds(3_600)) { _ in }
-            }
-            #expect(error?.code == .invalidArgument)
-            #expect(error?.message.contains("it has 3 permits now") == true)
+        let first = try await one.acquire("p", .permit(of: 1), waitingUpTo: .zero)
+        let second = try await other.acquire("p", .permit(of: 2), waitingUpTo: .zero)
+        #expect([first.permit, second.permit] == [0, 1])
+        let full = await #expect(throws: RedlockError.self) {
+            try await other.acquire("p", .permit(of: 2), waitingUpTo: .zero)
         }
+        #expect(full?.code == .heldByAnother)
+        await first.release()
+        try await one.withLock("p", .permit(of: 1), waitingUpTo: .zero) { _ in try await second.extend() }
+        await second.release()
         for count in [0, -1, 257] {
             let error = await #expect(throws: RedlockError.self) {
                 try await one.withLock("p", .permit(of: count), ttl: .seconds(10)) { _ in }

@@ -7,7 +7,8 @@ struct Deadlines: Monitor {
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
         switch event {
         case .after(.releasing(let caller)): releasingSince[caller] = run.now
-        case .before(.refused(let caller, _, _, _)): checkRefusal(to: run.callers[caller], in: run, findings: &findings)
+        case .before(.refused(let caller, _, _, _)), .after(.granted(let caller, _, _, _, _, _)):
+            checkAnswer(to: run.callers[caller], in: run, findings: &findings)
         case .end:
             let options = run.options
             let grace =
@@ -34,7 +35,7 @@ struct Deadlines: Monitor {
             + (isDisturbed ? options.patience + max(options.longestQuarantine, options.patience) : 0)
     }
 
-    private func checkRefusal(to caller: ObservedCaller, in run: RunState, findings: inout Findings) {
+    private func checkAnswer(to caller: ObservedCaller, in run: RunState, findings: inout Findings) {
         let options = run.options
         let client = run.clients[caller.client]
         let deadline = caller.request.deadline
@@ -46,8 +47,10 @@ struct Deadlines: Monitor {
         // Votes wait for a confirmation that is under way, and for another if that one took too long to count.
         if options.toleratesAmnesia, run.anyFault.last >= 0 { bound += 2 * options.longestDial }
         // Split votes are repeated after the deadline. Each attempt may wait for capacity, and is followed by a pause. An earlier
-        // caller of the same process may be in such a pause already.
-        let lateAttempts = run.attempts.reversed().prefix { $0.start >= dueAt }.count { $0.client == caller.client }
+        // caller of the same process may be in such a pause already. Grants to other callers excuse nothing.
+        let lateAttempts = run.attempts.reversed().prefix { $0.start >= dueAt }.count {
+            $0.client == caller.client && $0.lease == nil
+        }
         let repeats = Int64(min(lateAttempts, 2 * Int(Limits.splitVotes)))
         let isQueued = run.callers.contains {
             $0.client == caller.client && $0.resource == caller.resource && $0.ticket < caller.ticket
@@ -57,6 +60,6 @@ struct Deadlines: Monitor {
         let late = (run.time(of: caller.client) - deadline).count
         findings.expect(
             late <= bound, .answers,
-            else: "\(client: caller.client) was refused \(Format.length(late)) after the deadline of its request")
+            else: "\(client: caller.client) was answered \(Format.length(late)) after the deadline of its request")
     }
 }

@@ -10,8 +10,10 @@ struct NoStarvation: Monitor {
         for other in run.callers where other.resource == resource {
             if other.client == lease.client, other.phase == .releasing { findings.marks.insert(.handedOver) }
             guard other.phase == .waiting else { continue }
-            // Callers that want different names of several do not wait for each other.
-            if other.client == lease.client, lease.request.names == 0 {
+            // Callers that can hold the lock together, or want different names of several, do not wait for each other.
+            if other.client == lease.client, lease.request.names == 0,
+                !Want(other.request.mode).canShare(with: Want(lease.request.mode))
+            {
                 findings.expect(
                     other.ticket > run.callers[index].ticket, .order,
                     else:

@@ -1,0 +1,102 @@
+import Testing
+
+@testable import RedlockCore
+
+@Suite("Readers and permits of one process")
+struct CompanionTests {
+    private let held = Answer.refused(milliseconds: 60_000, owner: OwnerID(number: 7))
+
+    private func asked(_ script: Script) -> [Command] { script.unanswered(0).filter(\.isAcquire) }
+
+    /// Answers the releases of failed attempts, until the next attempt.
+    private func awaitAttempt(_ script: Script) {
+        for _ in 1...200 where asked(script).isEmpty {
+            script.serve(0)
+            script.advance(by: .milliseconds(10))
+        }
+    }
+
+    @discardableResult
+    private func request(_ count: Int, _ mode: Mode, _ script: Script) -> [LockID] {
+        (0..<count).map { _ in script.acquire(wait: .seconds(5), mode: mode) }
+    }
+
+    @Test("Readers ask at the same time, but do not pass a writer")
+    func writer() {
+        play(nodes: 1) { script in
+            for mode in [Mode.shared, .exclusive, .shared] { request(3, mode, script) }
+            #expect(asked(script).map(\.mode) == [.shared, .shared, .shared])
+            for _ in 1...3 { script.reply(0, .granted) }
+            #expect(asked(script).map(\.mode) == [.exclusive])
+        }
+    }
+
+    @Test("The readers behind a writer ask together when it releases")
+    func afterWriter() {
+        play(nodes: 1) { script in
+            let writer = script.hold()
+            request(3, .shared, script)
+            script.release(writer)
+            #expect(asked(script).count == 3)
+        }
+    }
+
+    @Test("After a refusal only the first reader waits at the nodes, and its grant admits all others")
+    func refusal() {
+        play(nodes: 1) { script in
+            request(3, .shared, script)
+            #expect(asked(script).map { $0.entry?.milliseconds != 0 } == [true, false, false])
+            script.refuseAll { _ in held }
+            request(1, .shared, script)
+            #expect(asked(script).isEmpty)
+            awaitAttempt(script)
+            #expect(asked(script).count == 1)
+            script.reply(0, .granted)
+            #expect(asked(script).count == 3)
+        }
+    }
+
+    @Test("Requests ask for different permits, and no more of them than there are")
+    func distinctPermits() {
+        play(nodes: 1) { script in
+            request(20, .permit(0, of: 16), script)
+            #expect(asked(script).count == 16 && Set(asked(script).map(\.mode)).count == 16)
+        }
+    }
+
+    @Test("After a semaphore was full, one request asks, and each further grant admits one more")
+    func window() {
+        play(nodes: 1) { script in
+            request(20, .permit(0, of: 16), script)
+            script.refuseAll { _ in held }
+            awaitAttempt(script)
+            for count in 1...4 {
+                script.reply(0, .granted)
+                #expect(asked(script).count == count)
+            }
+        }
+    }
+
+    @Test("A request that does not wait is answered by the first grant ahead of it")
+    func deadline() {
+        play(nodes: 1) { script in
+            request(10, .permit(0, of: 2), script)
+            let last = script.acquire(mode: .permit(0, of: 2))
+            script.reply(0, .granted)
+            #expect(script.refusal(of: last)?.reason == .heldByAnother)
+        }
+    }
+
+    @Test("Readers that do not wait are all granted after a short outage")
+    func outage() {
+        play(nodes: 1) { script in
+            script.disconnect(0)
+            let readers = (1...5).map { _ in script.acquire(mode: .shared) }
+            script.advance(by: .seconds(1))
+            script.connected(0)
+            script.advance(by: .milliseconds(400))
+            for _ in 1...2 { script.refuseAll { _ in .granted } }
+            #expect(readers.allSatisfy(script.wasGranted))
+        }
+    }
+}
