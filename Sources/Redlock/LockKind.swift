@@ -4,8 +4,8 @@ extension Redlock {
     /// What a lock excludes, and what its release leaves on the nodes.
     ///
     /// ```swift
-    /// let reader = try await redlock.acquire("catalogue", .shared)
-    /// let licence = try await redlock.tryLock("licences", .permit(of: 10))
+    /// let reader = try await redlock.acquire("catalogue", .shared, waitingUpTo: .seconds(5))
+    /// let licence = try await redlock.tryAcquire("licences", .permit(of: 10))
     /// ```
     ///
     /// An exclusive lock can have several names: see ``Resource``.
@@ -58,7 +58,7 @@ extension Redlock.LockKind where Held == Redlock.Lease {
     /// start at about the same time runs once, even if it takes a second and a clock is minutes late:
     ///
     /// ```swift
-    /// try await redlock.withLock("report", .exclusive(holdingAtLeast: .seconds(840))) { _ in
+    /// try await redlock.withLock("report", .exclusive(holdingAtLeast: .seconds(840)), waitingUpTo: .zero) { _ in
     ///     try await report()
     /// }
     /// ```

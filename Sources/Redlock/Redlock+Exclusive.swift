@@ -13,7 +13,7 @@ extension Redlock {
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
     ///   - ttl: How long the lock outlives a client that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s. `body` may take longer.
-    ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. Default zero.
+    ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. Zero or less does not wait for a holder.
     ///   - reentrant: Whether `body` runs at once if this task holds the lock already. Default false.
     ///   - isolation: The caller's actor. Keep the default.
     ///   - body: The work that needs the lock. Its argument is the lease.
@@ -23,7 +23,7 @@ extension Redlock {
     ///   `unavailable` (too few nodes answer), `expired` (they answered too late), `accessDenied`, `alreadyHeld` (by this task) or
     ///   `invalidArgument`.
     public func withLock<Value>(
-        _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL, waitingUpTo wait: Duration = .zero,
+        _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL, waitingUpTo wait: Duration,
         reentrant: Bool = false,
         isolation: isolated (any Actor)? = #isolation, _ body: (Lease) async throws -> Value
     ) async throws -> Value {

@@ -5,7 +5,7 @@ extension Redlock {
     ///
     /// ```swift
     /// try await Redlock.withClient(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"]) { redlock in
-    ///     try await redlock.withLock("invoice:42") { _ in try await write() }
+    ///     try await redlock.withLock("invoice:42", waitingUpTo: .seconds(5)) { _ in try await write() }
     /// }
     /// ```
     ///

@@ -10,7 +10,7 @@ internal import RedlockRedis
 /// ```swift
 /// let redlock = try Redlock(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"])
 ///
-/// // Waits up to 30 s for the lock. Without `waitingUpTo` it does not wait.
+/// // Waits up to 30 s for the lock.
 /// try await redlock.withLock("invoice:42", waitingUpTo: .seconds(30)) { lease in
 ///     // The lock is renewed while this runs. If it is lost, this task is cancelled before the lock expires.
 ///     try await charge()
@@ -173,7 +173,7 @@ extension Redlock {
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
     ///   - kind: What the lock excludes, and whether it has a fencing token.
     ///   - ttl: How long the lock outlives a client that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
-    ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. The default, zero, does not wait
+    ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. Zero does not wait
     ///     for a holder, and neither does a negative time. Split votes are repeated even after this time, ten times at most.
     ///   - reentrant: What happens if the calling task is in the body of another call for this lock. If true, `body` runs at once under
     ///     that lease, which must give all that `kind` asks for; a minimum hold is refused. If false, the default, the function throws `alreadyHeld`.
@@ -185,7 +185,7 @@ extension Redlock {
     ///   the code `heldByAnother`, `alreadyHeld`, `unavailable`, `accessDenied`, `expired`, `lost`, `shutDown` or `invalidArgument`.
     public func withLock<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration = Redlock.defaultTTL,
-        waitingUpTo wait: Duration = .zero, reentrant: Bool = false, isolation: isolated (any Actor)? = #isolation,
+        waitingUpTo wait: Duration, reentrant: Bool = false, isolation: isolated (any Actor)? = #isolation,
         _ body: (Held) async throws -> Value
     ) async throws -> Value {
         let resource = resource.lockResource
@@ -213,7 +213,7 @@ extension Redlock {
     ) async throws -> Value? {
         var hasBegun = false
         do {
-            return try await withLock(resource, kind, ttl: ttl) {
+            return try await withLock(resource, kind, ttl: ttl, waitingUpTo: .zero) {
                 hasBegun = true
                 return try await body($0)
             }
@@ -230,13 +230,13 @@ extension Redlock {
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
     ///   - kind: What the lock excludes, and whether it has a fencing token. Default: every other holder, and no token.
     ///   - ttl: How long the lock lasts unless it is renewed: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
-    ///   - wait: As in ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``. Default zero.
+    ///   - wait: As in ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///   - autoRenew: Whether the lease is renewed after a third of its TTL, and at least every 5 s. Default true. Otherwise call ``Lease/extend(ttl:)``.
     /// - Throws: `CancellationError`; or ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `shutDown`,
     ///   `accessDenied` or `invalidArgument`.
     public func acquire<Held>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held> = .exclusive, ttl: Duration = Redlock.defaultTTL,
-        waitingUpTo wait: Duration = .zero, autoRenew: Bool = true
+        waitingUpTo wait: Duration, autoRenew: Bool = true
     ) async throws -> Held {
         let resource = resource.lockResource
         let deadline = self.deadline(after: wait)
@@ -254,12 +254,15 @@ extension Redlock {
     ///
     /// - Returns: Nil if another client holds the lock.
     /// - Throws: What `acquire` throws, except for `heldByAnother`. Unreachable nodes are an error, and not nil.
-    public func tryLock<Held>(
+    public func tryAcquire<Held>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held> = .exclusive, ttl: Duration = Redlock.defaultTTL,
         autoRenew: Bool = true
     ) async throws -> Held? {
-        do { return try await acquire(resource, kind, ttl: ttl, autoRenew: autoRenew) } catch RedlockError.heldByAnother
-        { return nil }
+        do {
+            return try await acquire(resource, kind, ttl: ttl, waitingUpTo: .zero, autoRenew: autoRenew)
+        } catch RedlockError.heldByAnother {
+            return nil
+        }
     }
 
     /// Acquires the lock, and returns a lease that may be over before this task continues.

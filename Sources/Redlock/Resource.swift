@@ -12,7 +12,7 @@ extension Redlock {
     /// An array literal is several resources: a lock has all of them or none. Their order does not matter.
     ///
     /// ```swift
-    /// try await redlock.withLock(["account:\(payer)", "account:\(payee)"]) { _ in
+    /// try await redlock.withLock(["account:\(payer)", "account:\(payee)"], waitingUpTo: .seconds(5)) { _ in
     ///     try await transfer()
     /// }
     /// ```

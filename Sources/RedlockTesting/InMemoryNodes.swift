@@ -12,7 +12,7 @@ internal import RedlockPlatform
 /// ```swift
 /// let nodes = InMemoryNodes(5)
 /// let redlock = try Redlock(nodes: nodes)
-/// try await redlock.withLock("invoice:42", ttl: .seconds(10)) { lease in
+/// try await redlock.withLock("invoice:42", ttl: .seconds(10), waitingUpTo: .seconds(5)) { lease in
 ///     print(nodes.isHeld("invoice:42"))  // true
 /// }
 /// await redlock.shutdown()

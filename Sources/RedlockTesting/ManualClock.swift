@@ -8,7 +8,7 @@ package import RedlockIO
 /// let clock = ManualClock()
 /// let nodes = InMemoryNodes(5, clock: clock)
 /// let redlock = try Redlock(nodes: nodes)
-/// let lease = try await redlock.acquire("invoice:42", autoRenew: false)
+/// let lease = try await redlock.acquire("invoice:42", waitingUpTo: .seconds(5), autoRenew: false)
 /// await clock.advance(by: .seconds(29))
 /// print(lease.isValid)  // false: the loss was reported a tenth of the TTL ahead
 /// ```

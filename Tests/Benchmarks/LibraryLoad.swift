@@ -31,7 +31,7 @@ private struct DefaultLocks: LockCycle {
     let resources: [Resource]
 
     func cycle(of caller: Int) async throws -> Int64 {
-        try await redlock.withLock(resources[caller]) { _ in Stopwatch.nanoseconds }
+        try await redlock.withLock(resources[caller], waitingUpTo: .zero) { _ in Stopwatch.nanoseconds }
     }
 }
 

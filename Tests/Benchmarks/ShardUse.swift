@@ -54,7 +54,9 @@ struct ShardUse {
         let before = read("used_memory", of: cluster).reduce(0, +)
         var leases: [Lease] = []
         for index in 0..<Self.leases {
-            leases.append(try await redlock.acquire("shards:held:\(index)", ttl: .seconds(60), autoRenew: false))
+            leases.append(
+                try await redlock.acquire(
+                    "shards:held:\(index)", ttl: .seconds(60), waitingUpTo: .zero, autoRenew: false))
         }
         let after = read("used_memory", of: cluster).reduce(0, +)
         for lease in leases { await lease.release() }

@@ -47,7 +47,7 @@ struct BreakTests {
     func otherHolder() async throws {
         let nodes = try await startNodes(1, on: .memory)
         let redlock = try nodes.client()
-        let lease = try await redlock.acquire("r", ttl: .seconds(60))
+        let lease = try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .zero)
         let token = try #require(try await redlock.status(of: "r").owner?.id)
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.breakLock("r", ownerID: token, ifHolder: "somebody else")

@@ -157,7 +157,7 @@ struct StoreNumberTests {
         #expect(try await run("--dry-run").contains("low-water mark \(new)"))
         let (redlock, events) = try Redlock.observed([server.url]) { $0.fencing = true }
         await events.nodesConnected(1)
-        let lease = try await redlock.acquire("lock:a", ttl: .seconds(60))
+        let lease = try await redlock.acquire("lock:a", ttl: .seconds(60), waitingUpTo: .zero)
         #expect(lease.fencingTokenIfAny == new + 1)
         await lease.release()
         await redlock.shutdown()
@@ -179,7 +179,9 @@ struct StoreNumberTests {
         server.setLowWaterMark(text: "1700000000000000")
         let (redlock, events) = try Redlock.observed([server.url]) { $0.fencing = true }
         await events.nodesConnected(1)
-        let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("new", ttl: .seconds(60)) }
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("new", ttl: .seconds(60), waitingUpTo: .zero)
+        }
         #expect(error?.code == .unavailable && error?.votes.first?.detail.contains("19 digits") == true)
         await redlock.shutdown()
     }

@@ -120,7 +120,7 @@ struct TicketTests {
     func extend() async throws {
         let cluster = try await startCluster(nodes: 3)
         let (redlock, _) = try Redlock.observed(cluster.urls) { _ in }
-        let lease = try await redlock.acquire("r", ttl: .seconds(60))
+        let lease = try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .zero)
         let ticket = LeaseTicket(lease).description
         let token = String(ticket.split(separator: ".")[1])
         await lease.release()

@@ -66,7 +66,7 @@ struct WaitTests {
     func heldAfterRestart() async throws {
         let cluster = try await startCluster(nodes: 1, persistence: .none)
         let (redlock, _) = try Redlock.withQuarantine(cluster.urls)
-        let lease = try await redlock.acquire("r", ttl: .seconds(600))
+        let lease = try await redlock.acquire("r", ttl: .seconds(600), waitingUpTo: .zero)
         try await RedisNode(server: cluster.nodes[0]).restart()
         try await eventually("the holder has reclaimed its key") { cluster.hasKey("r") }
         try await cluster.expect("timeout 30 $R run -n -E 42 --quarantine 1h --node-timeout 10s r -- true", exits: 42)

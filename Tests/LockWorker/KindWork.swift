@@ -78,7 +78,9 @@ struct KindWork: Sendable {
             try await redlock.withLock(resource, ttl: Self.ttl, waitingUpTo: Self.wait) { _ in await work(with: names) }
         case .kept:
             // It does not wait, because two others could get the lock in a second at most.
-            try await redlock.withLock("kept", .exclusive(holdingAtLeast: .milliseconds(400)), ttl: Self.ttl) { _ in
+            try await redlock.withLock(
+                "kept", .exclusive(holdingAtLeast: .milliseconds(400)), ttl: Self.ttl, waitingUpTo: .zero
+            ) { _ in
                 // The hold began before this body, by a few milliseconds on a quiet machine.
                 let now = SelfReport.monotonic()
                 if now - NumberFile.read("\(folder)/kept") < 200_000_000 { note("a minimum hold was cut short") }

@@ -187,7 +187,7 @@ struct LockWorker {
         answer("connected")
         _ = StandardInput.line()
         do {
-            let lease = try await redlock.acquire(resource, ttl: .seconds(60), autoRenew: false)
+            let lease = try await redlock.acquire(resource, ttl: .seconds(60), waitingUpTo: .zero, autoRenew: false)
             answer("acquired")
             await lease.release()
         } catch {

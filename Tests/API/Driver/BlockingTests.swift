@@ -54,7 +54,11 @@ struct BlockingTests {
         }
         let holder = Task {
             try await redlock.withLock(name, ttl: ttl, waitingUpTo: .seconds(30)) { lease in
-                if isJoined { try await redlock.withLock(name, reentrant: true, body) } else { await body(lease) }
+                if isJoined {
+                    try await redlock.withLock(name, waitingUpTo: .zero, reentrant: true, body)
+                } else {
+                    await body(lease)
+                }
             }
         }
         try await eventually("the body runs") { leases.withLock { $0.last?.resource == Resource(name) } }
@@ -73,7 +77,7 @@ struct BlockingTests {
     func handlers(isJoined: Bool) async throws {
         let count = 8
         let redlock = try Redlock(nodes: nodes)
-        let healthy = try await redlock.acquire("healthy", ttl: .seconds(60), autoRenew: false)
+        let healthy = try await redlock.acquire("healthy", ttl: .seconds(60), waitingUpTo: .zero, autoRenew: false)
         var holders: [Task<Void, any Error>] = []
         for number in 0..<count {
             let holder = try await hold("r\(number)", by: redlock, isJoined: isJoined) {
@@ -97,10 +101,10 @@ struct BlockingTests {
     @Test("a cancellation handler around a wait for another lock delays no extension")
     func handlerAroundWait() async throws {
         let redlock = try Redlock(nodes: nodes)
-        let healthy = try await redlock.acquire("healthy", ttl: .seconds(60), autoRenew: false)
+        let healthy = try await redlock.acquire("healthy", ttl: .seconds(60), waitingUpTo: .zero, autoRenew: false)
         nodes.occupy("busy", for: .seconds(60))
         let holder = Task {
-            try await redlock.withLock("r", ttl: .seconds(60)) { lease in
+            try await redlock.withLock("r", ttl: .seconds(60), waitingUpTo: .zero) { lease in
                 leases.withLock { $0.append(lease) }
                 try await withTaskCancellationHandler {
                     try await redlock.withLock("busy", waitingUpTo: .seconds(60)) { _ in }
@@ -126,8 +130,8 @@ struct BlockingTests {
         // No command times out on this clock.
         let nodes = InMemoryNodes(3, clock: ManualClock())
         let redlock = try Redlock(nodes: nodes)
-        let healthy = try await redlock.acquire("healthy", ttl: .seconds(60), autoRenew: false)
-        let lease = try await redlock.acquire("r", ttl: .seconds(60), autoRenew: false)
+        let healthy = try await redlock.acquire("healthy", ttl: .seconds(60), waitingUpTo: .zero, autoRenew: false)
+        let lease = try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .zero, autoRenew: false)
         for node in nodes { node.hang() }
         // It is suspended in the call when `immediate` returns.
         let caller = immediateTask {
@@ -154,7 +158,7 @@ struct BlockingTests {
     @Test("a lease expires on time while an observer blocks, and the loss is reported afterwards")
     func observer() async throws {
         let redlock = try Redlock(nodes: nodes)
-        let first = try await redlock.acquire("first", ttl: .seconds(60), autoRenew: false)
+        let first = try await redlock.acquire("first", ttl: .seconds(60), waitingUpTo: .zero, autoRenew: false)
         let lease = try await redlock.acquire("r", ttl: .seconds(2), waitingUpTo: .seconds(30), autoRenew: true)
         let waiter = immediateTask { await lease.waitForLoss() }
         redlock.observe { if $0.kind == .lost, $0.resource == "first" { meeting.wait(for: 1) } }

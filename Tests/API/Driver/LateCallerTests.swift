@@ -23,7 +23,7 @@ struct LateCallerTests {
         let clock = ManualClock()
         let redlock = try Redlock(nodes: InMemoryNodes(3, clock: clock))
         let kinds = Locked<[Redlock.Event.Kind]>([])
-        let first = try await redlock.acquire("r", ttl: .seconds(10), autoRenew: false)
+        let first = try await redlock.acquire("r", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
         redlock.observe { event in kinds.withLock { $0.append(event.kind) } }
         let executor = Executor()
         let caller = Task(executorPreference: executor) {

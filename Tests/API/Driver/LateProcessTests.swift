@@ -24,7 +24,7 @@ struct LateProcessTests {
         let redlock = try Redlock(nodes: ["a"], databases: ["a"], configuration: configuration) { loop, _ in
             InterceptedLinks(to: InMemoryNodes(1), loop: loop, shouldSend: delayAndDrop)
         }
-        await #expect(throws: RedlockError.self) { try await redlock.acquire("r") }
+        await #expect(throws: RedlockError.self) { try await redlock.acquire("r", waitingUpTo: .zero) }
         let start = try #require(writtenAt.withLock { $0 })
         #expect(start.duration(to: .now) >= configuration.nodeTimeout)
         await redlock.shutdown()
@@ -37,7 +37,7 @@ struct LateProcessTests {
         let clock = ManualClock()
         let nodes = InMemoryNodes(1, clock: clock)
         let redlock = try Redlock(nodes: nodes)
-        let lease = try await redlock.acquire("r", ttl: .seconds(30))
+        let lease = try await redlock.acquire("r", ttl: .seconds(30), waitingUpTo: .zero)
         nodes[0].hang()
         clock.time.stepWallClock(byMicroseconds: seconds * 1_000_000)
         await clock.advance(by: .zero)

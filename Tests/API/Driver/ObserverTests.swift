@@ -26,7 +26,7 @@ struct ObserverTests {
         var configuration = Redlock.Configuration()
         configuration.observe(journal.note)
         let redlock = try Redlock(nodes: nodes, configuration: configuration)
-        let first = try await redlock.acquire("r", ttl: .seconds(60), autoRenew: false)
+        let first = try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .zero, autoRenew: false)
         async let second = redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(600), autoRenew: false)
         while journal.events(.queued).isEmpty { await Task.yield() }
         await clock.advance(by: .milliseconds(1_234))
@@ -52,7 +52,7 @@ struct ObserverTests {
     func slowReader() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(1))
         let (few, all) = (redlock.events(bufferingNewest: 2), redlock.events())
-        for _ in 1...5 { try await redlock.withLock("a") { _ in } }
+        for _ in 1...5 { try await redlock.withLock("a", waitingUpTo: .zero) { _ in } }
         await redlock.shutdown()
         let kinds = await all.reduce(into: []) { $0.append($1.kind) }
         #expect(kinds.contains(.nodeConnected) && kinds.count { $0 == .acquired } == 5 && all.droppedCount == 0)
@@ -64,7 +64,7 @@ struct ObserverTests {
     func health() async throws {
         let nodes = InMemoryNodes(5)
         let redlock = try Redlock(nodes: nodes)
-        let lease = try await redlock.acquire("r", ttl: .seconds(60), autoRenew: false)
+        let lease = try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .zero, autoRenew: false)
         let waiting = immediateTask {
             try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(600), autoRenew: false)
         }
@@ -98,7 +98,7 @@ struct ObserverTests {
         }
         let instance = try Redlock(nodes: InMemoryNodes(3), configuration: configuration)
         redlock.withLock { $0 = instance }
-        let lease = try await instance.acquire("r", ttl: .seconds(60), autoRenew: false)
+        let lease = try await instance.acquire("r", ttl: .seconds(60), waitingUpTo: .zero, autoRenew: false)
         redlock.withLock { $0 = nil }
         let (waiting, health) = try #require(calls.withLock { $0 })
         #expect(await health.value == 1)
@@ -114,7 +114,7 @@ struct ObserverTests {
         let nodes = InMemoryNodes(3, clock: clock)
         let redlock = try Redlock(nodes: nodes)
         let events = redlock.events(bufferingNewest: 0)
-        try await redlock.withLock("r") { _ in }
+        try await redlock.withLock("r", waitingUpTo: .zero) { _ in }
         await redlock.shutdown()
         #expect(await events.contains { _ in true })
     }
@@ -129,11 +129,11 @@ struct ObserverTests {
         }
         try await Redlock.withClient(nodes: nodes, configuration: configuration) { redlock in
             nodes.occupy("taken", for: .seconds(60))
-            _ = try await redlock.tryLock("taken", ttl: .seconds(10), autoRenew: false)
-            let lease = try await redlock.acquire("r", ttl: .seconds(10), autoRenew: false)
+            _ = try await redlock.tryAcquire("taken", ttl: .seconds(10), autoRenew: false)
+            let lease = try await redlock.acquire("r", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
             nodes[0].refuse(with: "MISCONF")
             _ = try? await lease.extend()
-            _ = try? await redlock.tryLock("other", ttl: .seconds(10), autoRenew: false)
+            _ = try? await redlock.tryAcquire("other", ttl: .seconds(10), autoRenew: false)
             nodes[0].accept()
             nodes.takeAway("r")
             _ = try? await lease.extend()

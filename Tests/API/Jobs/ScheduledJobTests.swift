@@ -64,7 +64,7 @@ struct ScheduledJobTests {
         let instance = try start(JobPolicy(attempts: 1, timeLimit: .seconds(20))) {
             try await $0.work(for: .seconds(100))
         }
-        let other = try await instance.redlock.acquire("other")
+        let other = try await instance.redlock.acquire("other", waitingUpTo: .zero)
         #expect(await after(seconds: 79) == [])
         #expect(await after(seconds: 1) == ["Failed 31"])
         #expect(await after(seconds: 60) == [] && other.isValid)

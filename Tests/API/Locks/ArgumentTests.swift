@@ -73,7 +73,9 @@ struct NodeArgumentTests {
             nodes: [nodes[0], "|", nodes[1]], configuration: configuration
         ) { $0 }
         #expect(redlock.quorum == 2 && redlock.configuration.keyPrefix == "p:")
-        let error = await #expect(throws: RedlockError.self) { try await redlock.withLock("r") { _ in } }
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.withLock("r", waitingUpTo: .zero) { _ in }
+        }
         #expect(error?.code == .shutDown)
     }
 
@@ -225,7 +227,7 @@ struct LockArgumentTests {
     func unreachableNodes() async throws {
         let redlock = try Redlock(nodes: absentNodes(3))
         let error = await #expect(throws: RedlockError.self) {
-            _ = try await redlock.acquire("resource", ttl: .seconds(1), autoRenew: false)
+            _ = try await redlock.acquire("resource", ttl: .seconds(1), waitingUpTo: .zero, autoRenew: false)
         }
         #expect(error?.code == .unavailable)
         #expect(error?.resource == "resource")

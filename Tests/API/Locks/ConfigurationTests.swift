@@ -159,9 +159,9 @@ struct ConfigurationTests {
         try await Redlock.withClient(nodes: nodes) { redlock in
             var times: [Duration?] = []
             func note(_ lease: Lease) { times.append(nodes.keys(of: lease.resource)[0]?.remaining) }
-            try await redlock.withLock("a") { note($0) }
+            try await redlock.withLock("a", waitingUpTo: .zero) { note($0) }
             try await redlock.withLockIfAvailable("b") { note($0) }
-            try await redlock.withLock("c", .permit(of: 2)) { note($0) }
+            try await redlock.withLock("c", .permit(of: 2), waitingUpTo: .zero) { note($0) }
             try await redlock.once("d", run: ScheduledRun("1")) { note($0.lease) }
             await #expect(throws: CancellationError.self) {
                 try await redlock.lead("e") { term in
@@ -169,7 +169,9 @@ struct ConfigurationTests {
                     throw CancellationError()
                 }
             }
-            for lease in [try await redlock.acquire("f"), try #require(await redlock.tryLock("g"))] {
+            for lease in [
+                try await redlock.acquire("f", waitingUpTo: .zero), try #require(await redlock.tryAcquire("g")),
+            ] {
                 note(lease)
                 await lease.release()
             }

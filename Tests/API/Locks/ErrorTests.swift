@@ -82,7 +82,7 @@ struct ErrorTests {
     func hiddenPassword() async throws {
         let redlock = try Redlock(nodes: ["unix://me:hunter2@/nonexistent/a"])
         let error = await #expect(throws: RedlockError.self) {
-            _ = try await redlock.acquire("resource", ttl: .seconds(1), autoRenew: false)
+            _ = try await redlock.acquire("resource", ttl: .seconds(1), waitingUpTo: .zero, autoRenew: false)
         }
         let caught = try #require(error)
         #expect(!String(reflecting: caught).contains("hunter2"))

@@ -25,7 +25,9 @@ struct InMemoryTests {
         configuration.observe { event in
             if event.kind == .acquired { keys.withLock { $0 = nodes.keys(of: "a").count { $0 != nil } } }
         }
-        try await Redlock.withClient(nodes: nodes, configuration: configuration) { try await $0.withLock("a") { _ in } }
+        try await Redlock.withClient(nodes: nodes, configuration: configuration) {
+            try await $0.withLock("a", waitingUpTo: .zero) { _ in }
+        }
         #expect(keys.withLock { $0 } == 5)
     }
 
@@ -33,7 +35,7 @@ struct InMemoryTests {
     func holds() async throws {
         let nodes = InMemoryNodes(5)
         let redlock = try Redlock(nodes: nodes)
-        let answer = try await redlock.withLock("invoice:42", ttl: .seconds(10)) { lease in
+        let answer = try await redlock.withLock("invoice:42", ttl: .seconds(10), waitingUpTo: .zero) { lease in
             #expect(lease.isValid)
             #expect(nodes.isHeld("invoice:42"))
             return 42
@@ -48,8 +50,8 @@ struct InMemoryTests {
         let nodes = InMemoryNodes(3)
         let one = try Redlock(nodes: nodes)
         let two = try Redlock(nodes: nodes)
-        let lease = try await one.acquire("job", ttl: .seconds(60), autoRenew: true)
-        #expect(try await two.tryLock("job", ttl: .seconds(10), autoRenew: false) == nil)
+        let lease = try await one.acquire("job", ttl: .seconds(60), waitingUpTo: .zero, autoRenew: true)
+        #expect(try await two.tryAcquire("job", ttl: .seconds(10), autoRenew: false) == nil)
         async let second = two.acquire("job", ttl: .seconds(10), waitingUpTo: .seconds(60), autoRenew: false)
         await nodes.wait { $0.waiters(for: "job") > 0 }
         await lease.release()
@@ -62,7 +64,7 @@ struct InMemoryTests {
     @Test("a lease that is not renewed is lost on the manual clock before its keys expire")
     func expires() async throws {
         let (clock, nodes, redlock) = try make()
-        let lease = try await redlock.acquire("invoice:42", ttl: .seconds(10), autoRenew: false)
+        let lease = try await redlock.acquire("invoice:42", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
         await clock.advance(by: .seconds(8))
         #expect(lease.isValid)
         await clock.advance(by: .seconds(1))
@@ -78,7 +80,7 @@ struct InMemoryTests {
     @Test("a lease that is renewed outlives its TTL, and is lost when a majority stops")
     func autoRenew() async throws {
         let (clock, nodes, redlock) = try make()
-        let lease = try await redlock.acquire("invoice:42", ttl: .seconds(10), autoRenew: true)
+        let lease = try await redlock.acquire("invoice:42", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: true)
         await clock.advance(by: .seconds(300))
         #expect(lease.isValid)
         for node in nodes.prefix(3) { node.stop() }
@@ -93,7 +95,7 @@ struct InMemoryTests {
         let (clock, nodes, redlock) = try make()
         nodes[0].stop()
         nodes[1].hang()
-        let lease = try await redlock.acquire("a", ttl: .seconds(10), autoRenew: true)
+        let lease = try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: true)
         await clock.advance(by: .seconds(60))
         #expect(lease.isValid)
         nodes[0].start()
@@ -129,7 +131,7 @@ struct InMemoryTests {
     @Test("a lease on nodes whose clocks jump is lost")
     func clockJump() async throws {
         let (clock, nodes, redlock) = try make(3)
-        let lease = try await redlock.acquire("a", ttl: .seconds(10), autoRenew: true)
+        let lease = try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: true)
         await clock.advance(by: .seconds(5))
         for node in nodes.prefix(2) { node.setClock(ahead: .seconds(3_600)) }
         await clock.advance(by: .seconds(5))
@@ -143,7 +145,7 @@ struct InMemoryTests {
         let (_, nodes, redlock) = try make(3)
         for node in nodes.prefix(2) { node.refuse(with: "OOM command not allowed") }
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.acquire("a", ttl: .seconds(10), autoRenew: false)
+            try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
         }
         #expect(error?.code == .unavailable)
         #expect(error?.votes.filter { $0.detail.contains("OOM") }.count == 2)
@@ -158,7 +160,7 @@ struct InMemoryTests {
         let other = try Redlock(nodes: nodes, configuration: configuration)
         var last: Int64 = 0
         for redlock in [one, other, one] {
-            let lease = try await redlock.acquire("a", ttl: .seconds(10), autoRenew: false)
+            let lease = try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
             let token = try #require(lease.fencingTokenIfAny)
             #expect(token > last)
             last = token

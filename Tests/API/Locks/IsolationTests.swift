@@ -32,7 +32,7 @@ struct IsolationTests {
         }
 
         func hang() async throws {
-            try await redlock.withLock("job") { _ in
+            try await redlock.withLock("job", waitingUpTo: .zero) { _ in
                 count += 1
                 try await Task.sleep(for: .seconds(3_600))
             }
@@ -79,7 +79,9 @@ struct IsolationTests {
         let executor = Executor()
         let redlock = try Redlock(nodes: InMemoryNodes(3))
         let task = Task(executorPreference: executor) {
-            try await redlock.withLock("r") { _ in dispatchPrecondition(condition: .onQueue(executor.queue)) }
+            try await redlock.withLock("r", waitingUpTo: .zero) { _ in
+                dispatchPrecondition(condition: .onQueue(executor.queue))
+            }
         }
         try await task.value
         await redlock.shutdown()

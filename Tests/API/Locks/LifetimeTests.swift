@@ -17,7 +17,7 @@ struct LifetimeTests {
         do {
             let redlock = try Redlock(nodes: nodes)
             driver = redlock.driver
-            _ = try? await redlock.acquire("x", ttl: .seconds(1), autoRenew: false)
+            _ = try? await redlock.acquire("x", ttl: .seconds(1), waitingUpTo: .zero, autoRenew: false)
             await redlock.shutdown()
         }
         // The loop's thread releases the driver when it ends.
@@ -30,7 +30,7 @@ struct LifetimeTests {
         let clock = ManualClock()
         let nodes = InMemoryNodes(3, clock: clock)
         let redlock = try Redlock(nodes: nodes)
-        let lease = try await redlock.acquire("report")
+        let lease = try await redlock.acquire("report", waitingUpTo: .zero)
         await nodes.wait { $0.keys(of: "report").allSatisfy { $0 != nil } }
         nodes[2].delay(by: .milliseconds(100))
         await lease.release()
@@ -59,7 +59,9 @@ struct LifetimeTests {
             }
         }
         let redlock = try #require(kept)
-        let error = await #expect(throws: RedlockError.self) { try await redlock.withLock("r") { _ in } }
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.withLock("r", waitingUpTo: .zero) { _ in }
+        }
         #expect(error?.code == .shutDown)
     }
 }

@@ -17,7 +17,7 @@ struct LossSignalTests {
         let redlock = try Redlock(nodes: nodes)
         for _ in 0..<Self.rounds {
             await #expect(throws: RedlockError.self) {
-                try await redlock.withLock("job") { _ in
+                try await redlock.withLock("job", waitingUpTo: .zero) { _ in
                     nodes.takeAway("job")
                     await clock.advance(by: .seconds(6))
                     #expect(Task.isCancelled)
@@ -31,7 +31,7 @@ struct LossSignalTests {
     func waiter() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(1, clock: clock))
         for _ in 0..<Self.rounds {
-            let lease = try await redlock.acquire("job", ttl: .seconds(1), autoRenew: false)
+            let lease = try await redlock.acquire("job", ttl: .seconds(1), waitingUpTo: .zero, autoRenew: false)
             let waiter = immediateTask { await lease.waitForLoss() }
             await clock.advance(by: .milliseconds(950))
             waiter.cancel()
@@ -46,7 +46,7 @@ struct LossSignalTests {
         let nodes = InMemoryNodes(1, clock: clock)
         let redlock = try Redlock(nodes: nodes)
         await #expect(throws: RedlockError.self) {
-            try await redlock.withLock("job") { lease in
+            try await redlock.withLock("job", waitingUpTo: .zero) { lease in
                 nodes.takeAway("job")
                 let waiter = immediateTask { await lease.waitForLoss() }
                 await withTaskCancellationHandler {

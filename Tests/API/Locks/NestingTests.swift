@@ -10,7 +10,7 @@ struct NestingTests {
     @Test("a nested request for a lock that the task holds is refused at once, whatever its wait limit")
     func refused() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(3))
-        try await redlock.withLock("a", ttl: .seconds(10)) { _ in
+        try await redlock.withLock("a", ttl: .seconds(10), waitingUpTo: .zero) { _ in
             for wait in [Duration.zero, .seconds(3_600)] {
                 let error = await #expect(throws: RedlockError.self) {
                     try await redlock.withLock("a", ttl: .seconds(10), waitingUpTo: wait) { _ in }
@@ -21,7 +21,7 @@ struct NestingTests {
                 try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .seconds(3_600), autoRenew: false)
             }
             #expect(byHand?.code == .alreadyHeld)
-            try await redlock.withLock("b", ttl: .seconds(10)) { _ in }
+            try await redlock.withLock("b", ttl: .seconds(10), waitingUpTo: .zero) { _ in }
         }
         try await redlock.withLock("a", ttl: .seconds(10), waitingUpTo: .seconds(60)) { _ in }
         await redlock.shutdown()
@@ -31,9 +31,10 @@ struct NestingTests {
     func joins() async throws {
         let nodes = InMemoryNodes(3)
         let redlock = try Redlock(nodes: nodes)
-        let depth = try await redlock.withLock("a", ttl: .seconds(10)) { outer in
-            try await redlock.withLock("b", ttl: .seconds(10)) { _ in
-                let depth = try await redlock.withLock("a", ttl: .seconds(10), reentrant: true) { inner in
+        let depth = try await redlock.withLock("a", ttl: .seconds(10), waitingUpTo: .zero) { outer in
+            try await redlock.withLock("b", ttl: .seconds(10), waitingUpTo: .zero) { _ in
+                let depth = try await redlock.withLock("a", ttl: .seconds(10), waitingUpTo: .zero, reentrant: true) {
+                    inner in
                     #expect(inner === outer)
                     return 3
                 }
@@ -50,7 +51,9 @@ struct NestingTests {
     func acquires() async throws {
         let nodes = InMemoryNodes(3)
         let redlock = try Redlock(nodes: nodes)
-        try await redlock.withLock("a", ttl: .seconds(10), reentrant: true) { _ in #expect(nodes.isHeld("a")) }
+        try await redlock.withLock("a", ttl: .seconds(10), waitingUpTo: .zero, reentrant: true) { _ in
+            #expect(nodes.isHeld("a"))
+        }
         await redlock.shutdown()
     }
 
@@ -59,10 +62,10 @@ struct NestingTests {
         let nodes = InMemoryNodes(3)
         let redlock = try Redlock(nodes: nodes)
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.withLock("a", ttl: .seconds(10)) { lease -> Void in
+            try await redlock.withLock("a", ttl: .seconds(10), waitingUpTo: .zero) { lease -> Void in
                 nodes.takeAway("a")
                 _ = try? await lease.extend()
-                try await redlock.withLock("a", ttl: .seconds(10), reentrant: true) { _ -> Void in
+                try await redlock.withLock("a", ttl: .seconds(10), waitingUpTo: .zero, reentrant: true) { _ -> Void in
                     Issue.record("the body ran under a lost lease")
                 }
             }
@@ -74,7 +77,7 @@ struct NestingTests {
     @Test("a task that was started in the body waits for the lock", .timeLimit(.minutes(1)), arguments: [false, true])
     func followUp(reentrant: Bool) async throws {
         try await Redlock.withClient(nodes: InMemoryNodes(3)) { redlock in
-            let (first, task) = try await redlock.withLock("a") { lease in
+            let (first, task) = try await redlock.withLock("a", waitingUpTo: .zero) { lease in
                 let task = Task {
                     try await redlock.withLock("a", waitingUpTo: .seconds(60), reentrant: reentrant) { $0.id }
                 }
@@ -89,8 +92,8 @@ struct NestingTests {
     func joinsUnfenced() async throws {
         try await Redlock.withClient(nodes: InMemoryNodes(1)) { redlock in
             let error = await #expect(throws: RedlockError.self) {
-                try await redlock.withLock("a") { _ in
-                    try await redlock.withLock("a", .fenced, reentrant: true) { _ in }
+                try await redlock.withLock("a", waitingUpTo: .zero) { _ in
+                    try await redlock.withLock("a", .fenced, waitingUpTo: .zero, reentrant: true) { _ in }
                 }
             }
             #expect(error?.code == .alreadyHeld)
@@ -100,12 +103,14 @@ struct NestingTests {
     @Test("a nested request for a permit is refused, and the suggested `reentrant: true` works")
     func permits() async throws {
         try await Redlock.withClient(nodes: InMemoryNodes(3, clock: ManualClock())) { redlock in
-            try await redlock.withLock("p", .permit(of: 2)) { outer in
+            try await redlock.withLock("p", .permit(of: 2), waitingUpTo: .zero) { outer in
                 let error = await #expect(throws: RedlockError.self) {
-                    try await redlock.withLock("p", .permit(of: 2)) { _ in }
+                    try await redlock.withLock("p", .permit(of: 2), waitingUpTo: .zero) { _ in }
                 }
                 #expect(error?.message.hasSuffix("`withLock` with `reentrant: true`") == true)
-                try await redlock.withLock("p", .permit(of: 2), reentrant: true) { #expect($0 === outer) }
+                try await redlock.withLock("p", .permit(of: 2), waitingUpTo: .zero, reentrant: true) {
+                    #expect($0 === outer)
+                }
             }
         }
     }
@@ -114,9 +119,9 @@ struct NestingTests {
     func otherInstance() async throws {
         let nodes = InMemoryNodes(3)
         let (one, two) = (try Redlock(nodes: nodes), try Redlock(nodes: nodes))
-        try await one.withLock("a", ttl: .seconds(10)) { _ in
+        try await one.withLock("a", ttl: .seconds(10), waitingUpTo: .zero) { _ in
             let error = await #expect(throws: RedlockError.self) {
-                try await two.acquire("a", ttl: .seconds(10), autoRenew: false)
+                try await two.acquire("a", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
             }
             #expect(error?.code == .heldByAnother)
         }
@@ -132,7 +137,9 @@ struct NestingTests {
             let skipped = try await redlock.withLockIfAvailable("taken") { _ in 1 }
             #expect(skipped == nil)
             await #expect(throws: RedlockError.self) {
-                try await redlock.withLockIfAvailable("free") { _ in try await redlock.withLock("taken") { _ in } }
+                try await redlock.withLockIfAvailable("free") { _ in
+                    try await redlock.withLock("taken", waitingUpTo: .zero) { _ in }
+                }
             }
         }
     }

@@ -11,7 +11,7 @@ struct OneServerTests {
     @Test("a holder keeps its lock through a short outage, and loses it in one of a whole TTL")
     func outage() async throws {
         let nodes = InMemoryNodes(1, clock: clock)
-        let lease = try await Redlock(nodes: nodes).acquire("r", ttl: .seconds(10), autoRenew: true)
+        let lease = try await Redlock(nodes: nodes).acquire("r", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: true)
         await clock.advance(by: .seconds(3))
         nodes[0].hang()
         await clock.advance(by: .seconds(2))
@@ -26,12 +26,12 @@ struct OneServerTests {
     @Test("after a restart without its keys, the holder keeps its lock, requests wait for 3 s, and jobs for 36 s")
     func restart() async throws {
         let nodes = InMemoryNodes(1, clock: clock, keepsKeys: false)
-        let lease = try await Redlock(nodes: nodes).acquire("r", ttl: .seconds(10), autoRenew: true)
+        let lease = try await Redlock(nodes: nodes).acquire("r", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: true)
         let other = try Redlock(nodes: nodes)
-        try await other.withLock("s") { _ in }
+        try await other.withLock("s", waitingUpTo: .zero) { _ in }
         nodes[0].restart()
         await clock.advance(by: .seconds(1))
-        let request = immediateTask { try await other.withLock("s") { _ in } }
+        let request = immediateTask { try await other.withLock("s", waitingUpTo: .zero) { _ in } }
         let job = immediateTask { try await other.once("job", run: ScheduledRun("1")) { _ in true } }
         await clock.advance(by: .seconds(1))
         #expect(await other.health.waiting == 2)

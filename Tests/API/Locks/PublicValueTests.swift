@@ -42,7 +42,7 @@ struct PublicValueTests {
         configuration.observe { queue.yield((1, $0)) }
         configuration.observe { queue.yield((2, $0)) }
         let redlock = try Redlock(nodes: ["redis://127.0.0.1:1"], configuration: configuration)
-        _ = try? await redlock.acquire("resource", ttl: .seconds(1), autoRenew: false)
+        _ = try? await redlock.acquire("resource", ttl: .seconds(1), waitingUpTo: .zero, autoRenew: false)
         await redlock.shutdown()
         queue.finish()
         var received: [[Redlock.Event]] = [[], []]

@@ -64,11 +64,13 @@ struct ResourceTests {
         }
         let (name, names) = ("a", ["c", "b"])
         try await Redlock.withClient(nodes: nodes) { redlock in
-            let state = try await redlock.withLock(name) { _ in try await redlock.status(of: name).state }
+            let state = try await redlock.withLock(name, waitingUpTo: .zero) { _ in
+                try await redlock.status(of: name).state
+            }
             #expect(state == .held)
-            let several = try await redlock.withLock(names) { $0.resource.all }
+            let several = try await redlock.withLock(names, waitingUpTo: .zero) { $0.resource.all }
             #expect(several == ["b", "c"])
-            let own = try await redlock.withLock(Invoice()) { $0.resource }
+            let own = try await redlock.withLock(Invoice(), waitingUpTo: .zero) { $0.resource }
             #expect(own == "invoice:42")
         }
     }

@@ -29,10 +29,12 @@ struct ServiceTests {
         arguments: [false, true])
     func run(hasSignal: Bool) async throws {
         let service = Task { await redlock.run(until: signal.wait) }
-        try await redlock.withLock("r") { _ in }
+        try await redlock.withLock("r", waitingUpTo: .zero) { _ in }
         if hasSignal { signal.send() } else { service.cancel() }
         await service.value
-        let error = await #expect(throws: RedlockError.self) { try await redlock.withLock("r") { _ in } }
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.withLock("r", waitingUpTo: .zero) { _ in }
+        }
         #expect(error?.code == .shutDown)
     }
 
@@ -55,11 +57,11 @@ struct ServiceTests {
     @Test("a running body continues after the shutdown signal, and can still acquire locks")
     func finishesBody() async throws {
         try await redlock.withWaitsEnding(when: signal.wait) {
-            try await redlock.withLock("a") { lease in
+            try await redlock.withLock("a", waitingUpTo: .zero) { lease in
                 signal.send()
                 await clock.advance(by: .seconds(30))
                 #expect(lease.isValid && !Task.isCancelled)
-                let hasLocked = try? await redlock.withLock("b") { _ in true }
+                let hasLocked = try? await redlock.withLock("b", waitingUpTo: .zero) { _ in true }
                 #expect(hasLocked == true)
             }
         }
@@ -81,9 +83,9 @@ struct ServiceTests {
     @Test("a shutdown renews the lock of a body until that has stopped, and reports no loss")
     func slowStop() async throws {
         let events = redlock.events()
-        let lease = try await redlock.acquire("by hand")
+        let lease = try await redlock.acquire("by hand", waitingUpTo: .zero)
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.withLock("a") { _ in
+            try await redlock.withLock("a", waitingUpTo: .zero) { _ in
                 await redlock.shutdown()
                 await clock.advance(by: .seconds(100))
                 #expect(Task.isCancelled && nodes.isHeld("a") && !nodes.isHeld("by hand"))
@@ -103,7 +105,7 @@ struct ServiceTests {
 
     @Test("if the credentials have worked before, NOPERM ends a wait only after 30 s", arguments: [25, 35])
     func deniedLater(seconds: Int) async throws {
-        try await redlock.withLock("r") { _ in }
+        try await redlock.withLock("r", waitingUpTo: .zero) { _ in }
         for node in nodes { node.refuse(with: "NOPERM this user has no permissions") }
         let time = Task { while !Task.isCancelled { await clock.advance(by: .milliseconds(200)) } }
         defer { time.cancel() }

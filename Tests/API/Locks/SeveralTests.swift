@@ -20,7 +20,7 @@ struct SeveralTests {
     func held() async throws {
         let nodes = InMemoryNodes(3)
         let redlock = try Redlock(nodes: nodes)
-        try await redlock.withLock(["a", "b", "c"], ttl: .seconds(10)) { lease in
+        try await redlock.withLock(["a", "b", "c"], ttl: .seconds(10), waitingUpTo: .zero) { lease in
             #expect(lease.resource.all == ["a", "b", "c"])
             #expect(nodes.isHeld("a") && nodes.holder(of: "a") == nodes.holder(of: "b"))
             #expect(nodes.holder(of: "b") == nodes.holder(of: "c"))
@@ -34,10 +34,10 @@ struct SeveralTests {
     func refused() async throws {
         let nodes = InMemoryNodes(3)
         let (one, two) = (try Redlock(nodes: nodes), try Redlock(nodes: nodes))
-        let lease = try await one.acquire("b", ttl: .seconds(10), autoRenew: false)
+        let lease = try await one.acquire("b", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
         for redlock in [one, two] {
             let error = await #expect(throws: RedlockError.self) {
-                try await redlock.acquire(["a", "b", "c"], ttl: .seconds(10), autoRenew: false)
+                try await redlock.acquire(["a", "b", "c"], ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
             }
             #expect(error?.code == .heldByAnother)
             #expect(error?.message.contains("'b'") == true, "\(String(describing: error))")
@@ -60,8 +60,8 @@ struct SeveralTests {
             try Redlock(nodes: nodes, configuration: configuration)
         )
         let (a, b) = (
-            try await one.acquire("a", ttl: .seconds(3_000), autoRenew: false),
-            try await two.acquire("b", ttl: .seconds(3_000), autoRenew: false)
+            try await one.acquire("a", ttl: .seconds(3_000), waitingUpTo: .zero, autoRenew: false),
+            try await two.acquire("b", ttl: .seconds(3_000), waitingUpTo: .zero, autoRenew: false)
         )
         let task = Task {
             try await one.acquire(["b", "a"], ttl: .seconds(3_000), waitingUpTo: .seconds(3_000), autoRenew: false)
@@ -86,7 +86,7 @@ struct SeveralTests {
     func lost() async throws {
         let nodes = InMemoryNodes(3)
         let redlock = try Redlock(nodes: nodes)
-        let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10), autoRenew: false)
+        let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
         await nodes.wait { $0.keys(of: "b").allSatisfy { $0 != nil } }
         nodes.takeAway("b")
         let error = await #expect(throws: RedlockError.self) { try await lease.extend() }
@@ -103,7 +103,7 @@ struct SeveralTests {
         let redlock = try Redlock(nodes: nodes, configuration: configuration)
         // Ahead of the clock, so that the first number that is offered is too low.
         for node in nodes { node.setFencingNumber(of: "b", to: 4_000_000_000_000_000) }
-        let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10), autoRenew: false)
+        let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
         #expect(lease.fencingTokenIfAny == 4_000_000_000_000_001)
         await lease.release()
         let next = try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .seconds(10), autoRenew: false)
@@ -115,16 +115,18 @@ struct SeveralTests {
     @Test("a nested request that overlaps a multi-resource lock is refused, unless it reenters a subset")
     func nested() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(3))
-        try await redlock.withLock(["a", "b"], ttl: .seconds(10)) { outer in
+        try await redlock.withLock(["a", "b"], ttl: .seconds(10), waitingUpTo: .zero) { outer in
             for name in ["a", ["b", "c"]] as [Resource] {
                 let error = await #expect(throws: RedlockError.self) {
                     try await redlock.acquire(name, ttl: .seconds(10), waitingUpTo: .seconds(3_600), autoRenew: false)
                 }
                 #expect(error?.code == .alreadyHeld)
             }
-            try await redlock.withLock("b", ttl: .seconds(10), reentrant: true) { #expect($0 === outer) }
+            try await redlock.withLock("b", ttl: .seconds(10), waitingUpTo: .zero, reentrant: true) {
+                #expect($0 === outer)
+            }
             let error = await #expect(throws: RedlockError.self) {
-                try await redlock.withLock(["b", "c"], ttl: .seconds(10), reentrant: true) { _ in }
+                try await redlock.withLock(["b", "c"], ttl: .seconds(10), waitingUpTo: .zero, reentrant: true) { _ in }
             }
             #expect(error?.code == .alreadyHeld)
         }
@@ -135,7 +137,8 @@ struct SeveralTests {
     func limits() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(1))
         let names = (0..<33).map { Resource("\($0)") }
-        let most = try await redlock.acquire(Resource(all: names.prefix(32)), ttl: .seconds(10), autoRenew: false)
+        let most = try await redlock.acquire(
+            Resource(all: names.prefix(32)), ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
         await most.release()
         func message(_ body: () async throws -> Void) async -> String {
             do { try await body() } catch let error as RedlockError where error.code == .invalidArgument {
@@ -144,18 +147,25 @@ struct SeveralTests {
             return "no error"
         }
         #expect(
-            await message { _ = try await redlock.acquire(Resource(all: names), ttl: .seconds(10), autoRenew: false) }
+            await message {
+                _ = try await redlock.acquire(
+                    Resource(all: names), ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
+            }
                 == "33 resources are given; one lock takes 1 to 32")
         #expect(
-            await message { _ = try await redlock.acquire([String](), ttl: .seconds(10), autoRenew: false) }
+            await message {
+                _ = try await redlock.acquire([String](), ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
+            }
                 == "0 resources are given; one lock takes 1 to 32")
         #expect(
-            await message { _ = try await redlock.acquire(["a", "b", "a"], ttl: .seconds(10), autoRenew: false) }
+            await message {
+                _ = try await redlock.acquire(["a", "b", "a"], ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
+            }
                 == "'a' is named twice; name each resource once")
         let plainOnly = "several resources"
         #expect(
             await message {
-                try await redlock.withLock(["a", "b"], .shared, ttl: .seconds(10)) { _ in }
+                try await redlock.withLock(["a", "b"], .shared, ttl: .seconds(10), waitingUpTo: .zero) { _ in }
             }.hasPrefix(plainOnly))
         #expect(
             await message {
@@ -164,7 +174,7 @@ struct SeveralTests {
         #expect(
             await message { _ = try await redlock.status(of: Resource(all: names)) }
                 == "several resources are named here; name one")
-        let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10), autoRenew: false)
+        let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
         #expect(await message { _ = try await lease.detach() }.hasPrefix("only an exclusive lock of one resource"))
         await lease.release()
         await redlock.shutdown()

@@ -49,7 +49,7 @@ struct UnitTests {
         let nodes = InMemoryNodes(5)
         let one = try Redlock(nodes: nodes)
         let other = try Redlock(nodes: nodes)
-        let lease = try await one.acquire("invoice:42", ttl: .seconds(10))
+        let lease = try await one.acquire("invoice:42", ttl: .seconds(10), waitingUpTo: .zero)
         async let next = other.acquire("invoice:42", ttl: .seconds(10), waitingUpTo: .seconds(60))
         await nodes.wait { $0.waiters(for: "invoice:42") > 0 }
         await lease.release()
@@ -85,7 +85,7 @@ struct UnitTests {
         let clock = ManualClock()
         let nodes = InMemoryNodes(5, clock: clock)
         let redlock = try Redlock(nodes: nodes)
-        let lease = try await redlock.acquire("job", ttl: .seconds(10), autoRenew: true)
+        let lease = try await redlock.acquire("job", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: true)
         nodes.takeAway("job")
         await clock.advance(by: .seconds(6))
         #expect(lease.loss?.code == .lost)
@@ -131,7 +131,7 @@ struct UnitTests {
         let nodes = InMemoryNodes(3, clock: clock)
         let holder = try Redlock(nodes: nodes)
         let others = [try Redlock(nodes: nodes), try Redlock(nodes: nodes)]
-        let lease = try await holder.acquire("job", ttl: .seconds(10))
+        let lease = try await holder.acquire("job", ttl: .seconds(10), waitingUpTo: .zero)
         var requests: [Task<Lease, any Error>] = []
         for other in others {
             requests.append(Task { try await other.acquire("job", ttl: .seconds(10), waitingUpTo: .seconds(60)) })
@@ -164,7 +164,7 @@ struct UnitTests {
     func lease() async throws {
         let nodes = InMemoryNodes(1)
         let redlock = try Redlock(nodes: nodes)
-        let lease = try await redlock.acquire("job", ttl: .seconds(10))
+        let lease = try await redlock.acquire("job", ttl: .seconds(10), waitingUpTo: .zero)
         #expect(lease.isValid)
         await lease.release()
         await redlock.shutdown()
@@ -174,7 +174,7 @@ struct UnitTests {
     func shutdown() async throws {
         let nodes = InMemoryNodes(5)
         let redlock = try Redlock(nodes: nodes)
-        let lease = try await redlock.acquire("job", ttl: .seconds(10))
+        let lease = try await redlock.acquire("job", ttl: .seconds(10), waitingUpTo: .zero)
         async let loss = lease.waitForLoss()
         async let end: Void = redlock.shutdown()
         #expect(await loss?.code == .shutDown)

@@ -32,7 +32,8 @@ private final class Scene: Sendable {
     var order: [Int] { grants.withLock { $0 } }
 
     func hold(_ process: Int, _ resource: Resource = "r", _ kind: LockKind<Lease> = .exclusive) async throws -> Lease {
-        let lease = try await processes[process].acquire(resource, kind, ttl: .seconds(60), autoRenew: false)
+        let lease = try await processes[process].acquire(
+            resource, kind, ttl: .seconds(60), waitingUpTo: .zero, autoRenew: false)
         await clock.advance(by: .milliseconds(1))
         return lease
     }
@@ -61,7 +62,7 @@ private final class Scene: Sendable {
     }
 
     func isRefused(_ process: Int, _ resource: Resource = "r", _ kind: LockKind<Lease>) async throws -> Bool {
-        let lease = try await processes[process].tryLock(resource, kind, ttl: .seconds(10), autoRenew: false)
+        let lease = try await processes[process].tryAcquire(resource, kind, ttl: .seconds(10), autoRenew: false)
         await lease?.release()
         return lease == nil
     }
@@ -171,12 +172,16 @@ struct WaitQueueTests {
         let redlock = try Redlock(nodes: InMemoryNodes(3))
         var leases: [Lease] = []
         for _ in 0..<3 {
-            leases.append(try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(60), autoRenew: false))
+            leases.append(
+                try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(60), waitingUpTo: .zero, autoRenew: false)
+            )
         }
         for _ in 0..<3 {
             let permit = leases[0].permit
             await leases.removeFirst().release()
-            leases.append(try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(60), autoRenew: false))
+            leases.append(
+                try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(60), waitingUpTo: .zero, autoRenew: false)
+            )
             #expect(leases.last?.permit == permit)
         }
         for lease in leases { await lease.release() }
@@ -187,7 +192,9 @@ struct WaitQueueTests {
     func together() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(3))
         let asking = (0..<64).map { _ in
-            Task { try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(10), autoRenew: false) }
+            Task {
+                try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
+            }
         }
         var leases: [Lease] = []
         for task in asking { leases.append(try await task.value) }
@@ -198,7 +205,7 @@ struct WaitQueueTests {
     @Test("A request that waits for several names does not block the free one")
     func several() async throws {
         let scene = try Scene(processes: 2)
-        let b = try await scene.processes[0].acquire("b", ttl: .seconds(60), autoRenew: true)
+        let b = try await scene.processes[0].acquire("b", ttl: .seconds(60), waitingUpTo: .zero, autoRenew: true)
         let both = await scene.queue(1, as: 1, ["a", "b"])
         #expect(try await scene.processes[0].status(of: "a").state == .free)
         try await scene.processes[0].withLock("a", waitingUpTo: .zero) { _ in }

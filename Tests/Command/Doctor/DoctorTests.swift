@@ -169,7 +169,7 @@ struct DoctorTests {
         try await initialize(cluster.urls, keyPrefix: "lock:")
         let (redlock, events) = try Redlock.observed(cluster.urls) { $0.fencing = true }
         await events.nodesConnected(3)
-        let lease = try await redlock.acquire("lock:r", ttl: .seconds(30))
+        let lease = try await redlock.acquire("lock:r", ttl: .seconds(30), waitingUpTo: .zero)
         let token = try #require(lease.fencingTokenIfAny)
         // Before the release, because a node that lacks the script is not asked again after it.
         try await eventually("the number on every node") {

@@ -30,9 +30,9 @@ struct BodyTests {
         let redlock = try Redlock(nodes: InMemoryNodes(1, clock: ManualClock()))
         let invoice = Invoice()
         #if hasFeature(NonisolatedNonsendingByDefault)
-        try await redlock.withLock("a") { _ in await invoice.save() }
+        try await redlock.withLock("a", waitingUpTo: .zero) { _ in await invoice.save() }
         #else
-        try await redlock.withLock("a") { @concurrent _ in await invoice.save() }
+        try await redlock.withLock("a", waitingUpTo: .zero) { @concurrent _ in await invoice.save() }
         #endif
         #expect(invoice.isSaved)
         await redlock.shutdown()
@@ -86,10 +86,11 @@ private final class Ledger {
 
     nonisolated(nonsending) func book(by call: Call, with redlock: Redlock) async throws {
         switch call {
-        case .withLock: try await redlock.withLock("a") { _ in await add() }
-        case .withFencedLock: try await redlock.withLock("a", .fenced) { _ in await add() }
+        case .withLock: try await redlock.withLock("a", waitingUpTo: .zero) { _ in await add() }
+        case .withFencedLock: try await redlock.withLock("a", .fenced, waitingUpTo: .zero) { _ in await add() }
         case .reentrant:
-            try await redlock.withLock("a") { _ in try await redlock.withLock("a", reentrant: true) { _ in await add() }
+            try await redlock.withLock("a", waitingUpTo: .zero) { _ in
+                try await redlock.withLock("a", waitingUpTo: .zero, reentrant: true) { _ in await add() }
             }
         case .ifAvailable: try await redlock.withLockIfAvailable("a") { _ in await add() }
         case .sharedIfAvailable: try await redlock.withLockIfAvailable("a", .shared) { _ in await add() }
@@ -117,11 +118,11 @@ private actor Books {
 
     func book(by call: Call, with redlock: Redlock) async throws {
         switch call {
-        case .withLock: try await redlock.withLock("a") { _ in await ledger.add() }
-        case .withFencedLock: try await redlock.withLock("a", .fenced) { _ in await ledger.add() }
+        case .withLock: try await redlock.withLock("a", waitingUpTo: .zero) { _ in await ledger.add() }
+        case .withFencedLock: try await redlock.withLock("a", .fenced, waitingUpTo: .zero) { _ in await ledger.add() }
         case .reentrant:
-            try await redlock.withLock("a") { _ in
-                try await redlock.withLock("a", reentrant: true) { _ in await ledger.add() }
+            try await redlock.withLock("a", waitingUpTo: .zero) { _ in
+                try await redlock.withLock("a", waitingUpTo: .zero, reentrant: true) { _ in await ledger.add() }
             }
         case .ifAvailable: try await redlock.withLockIfAvailable("a") { _ in await ledger.add() }
         case .sharedIfAvailable: try await redlock.withLockIfAvailable("a", .shared) { _ in await ledger.add() }

@@ -36,7 +36,7 @@ struct ComposeTests {
     /// Checks that no client can get the lock while a majority is away.
     private func isUnavailable(_ redlock: Redlock, _ resource: Resource) async {
         let error = await #expect(throws: RedlockError.self) {
-            _ = try await redlock.acquire(resource, ttl: Self.ttl)
+            _ = try await redlock.acquire(resource, ttl: Self.ttl, waitingUpTo: .zero)
         }
         #expect(error?.code == .unavailable)
     }
@@ -45,7 +45,9 @@ struct ComposeTests {
     func acquire() async throws {
         let (one, other) = (try redlock(), try redlock())
         let lease = try await one.acquire("compose", ttl: Self.ttl, waitingUpTo: Self.patience)
-        let error = await #expect(throws: RedlockError.self) { _ = try await other.acquire("compose", ttl: Self.ttl) }
+        let error = await #expect(throws: RedlockError.self) {
+            _ = try await other.acquire("compose", ttl: Self.ttl, waitingUpTo: .zero)
+        }
         #expect(error?.code == .heldByAnother)
         #expect(await cluster.values(of: "compose").count { $0 != nil } >= 3)
         await lease.release()
@@ -106,7 +108,7 @@ struct ComposeTests {
         while answer == .unavailable {
             try await Task.sleep(for: .milliseconds(50))
             do {
-                _ = try await other.acquire("durable", ttl: .seconds(60))
+                _ = try await other.acquire("durable", ttl: .seconds(60), waitingUpTo: .zero)
                 answer = .lost
             } catch let error as RedlockError {
                 answer = error.code

@@ -34,7 +34,9 @@ struct ProfileComposeTests {
             try await ComposeCluster().kill("\(service)\(old - ports.lowerBound + 1)")
             try await eventually("another primary has the key", within: .seconds(60)) { primary() != nil }
             try await eventually("the holder renews") { (try? await lease.extend()) != nil }
-            await #expect(throws: RedlockError.self) { try await rival.acquire("job", ttl: .seconds(5)) }
+            await #expect(throws: RedlockError.self) {
+                try await rival.acquire("job", ttl: .seconds(5), waitingUpTo: .zero)
+            }
         }
         for redlock in [holder, rival] { await redlock.shutdown() }
     }

@@ -125,7 +125,7 @@ struct AccessTests {
         await lease.release()
         try await next.value.release()
         await waiter.shutdown()
-        let reader = try? await redlock.acquire("lock:s", .shared, ttl: .seconds(30))
+        let reader = try? await redlock.acquire("lock:s", .shared, ttl: .seconds(30), waitingUpTo: .zero)
         #expect((reader != nil) == rule.isEmpty)
         await reader?.release()
         await redlock.shutdown()

@@ -9,14 +9,14 @@ import Testing
 struct ConnectionTests {
     private func expectLock(_ url: String, refuses wrong: [String] = []) async throws {
         let redlock = try Redlock.forTest([url])
-        let lease = try await redlock.acquire("resource", ttl: .seconds(30))
+        let lease = try await redlock.acquire("resource", ttl: .seconds(30), waitingUpTo: .zero)
         try await lease.extend()
         await lease.release()
         await redlock.shutdown()
         for url in wrong {
             let redlock = try Redlock.forTest([url])
             let error = await #expect(throws: RedlockError.self) {
-                try await redlock.acquire("resource", ttl: .seconds(30))
+                try await redlock.acquire("resource", ttl: .seconds(30), waitingUpTo: .zero)
             }
             #expect([.unavailable, .accessDenied].contains(error?.code))
             #expect(error?.description.contains("secret") == false)
@@ -48,7 +48,7 @@ struct ConnectionTests {
         let cluster = try await startCluster(nodes: 1, options: ["--rename-command", "AUTH", ""])
         let (redlock, events) = try Redlock.observed(["redis://bob:secret@127.0.0.1:\(cluster.nodes[0].port)"])
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.acquire("resource", ttl: .seconds(30))
+            try await redlock.acquire("resource", ttl: .seconds(30), waitingUpTo: .zero)
         }
         #expect(error?.code == .accessDenied)
         #expect(error.map { "\($0)" }?.contains("secret") == false)
@@ -86,7 +86,7 @@ struct ConnectionTests {
         let port = cluster.nodes[0].port
         try await initialize([1, 3].map { "redis://127.0.0.1:\(port)/\($0)" })
         let redlock = try Redlock.forTest(["redis://127.0.0.1:\(port)/3"])
-        let lease = try await redlock.acquire("resource", ttl: .seconds(30))
+        let lease = try await redlock.acquire("resource", ttl: .seconds(30), waitingUpTo: .zero)
         #expect(cluster.nodes[0].command("EXISTS", "resource") == .integer(0))
         guard case .string(let keys) = cluster.nodes[0].command("INFO", "keyspace") else {
             Issue.record("the server does not answer INFO")
@@ -131,7 +131,7 @@ struct ConnectionTests {
         await lease.release()
         cluster.nodes[spare].kill()
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.acquire("resource", ttl: .seconds(30))
+            try await redlock.acquire("resource", ttl: .seconds(30), waitingUpTo: .zero)
         }
         #expect(error?.code == .unavailable)
         await redlock.shutdown()

@@ -38,7 +38,7 @@ struct CredentialTests {
         let (redlock, _) = try Redlock.observed([url]) { configuration in
             if !byFile { configuration.credentials = { _ in .init(user: "app", password: vault.withLock { $0 }) } }
         }
-        let lease = try await redlock.acquire("resource", ttl: Self.ttl)
+        let lease = try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)
         try change(to: "second")
         let other = RedisNode(server: node)
         _ = other.occupy("other", for: Self.ttl)
@@ -69,7 +69,7 @@ struct CredentialTests {
         Self.setPassword("new", on: cluster.nodes[0])
         cluster.nodes[0].command("CLIENT", "KILL", "USER", "app")
         await events.wait { $0.reason.contains("WRONGPASS") }
-        try await redlock.withLock("resource") { _ in }
+        try await redlock.withLock("resource", waitingUpTo: .zero) { _ in }
         await redlock.shutdown()
     }
 
@@ -102,7 +102,7 @@ struct CredentialTests {
         let (redlock, _) = try Redlock.observed([server.url(user: "client")]) {
             $0.credentials = { _ in .init(password: password.withLock { $0 }) }
         }
-        let lease = try await redlock.acquire("resource", ttl: Self.ttl)
+        let lease = try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)
         try server.administrate(
             store(postgreSQL: "ALTER ROLE client PASSWORD 'new'", mariaDB: "ALTER USER client@'%' IDENTIFIED BY 'new'"))
         password.withLock { $0 = "new" }
@@ -160,7 +160,9 @@ struct CredentialTests {
         struct Sealed: Error {}
         let cluster = try await startCluster(nodes: 1)
         let (failing, _) = try Redlock.observed(cluster.urls) { $0.credentials = { _ in throw Sealed() } }
-        let error = await #expect(throws: RedlockError.self) { try await failing.acquire("resource", ttl: Self.ttl) }
+        let error = await #expect(throws: RedlockError.self) {
+            try await failing.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)
+        }
         #expect(error?.votes.first?.detail == "no credentials: Sealed()")
         await failing.shutdown()
 

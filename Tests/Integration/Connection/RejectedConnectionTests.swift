@@ -20,7 +20,7 @@ struct RejectedConnectionTests {
         let (redlock, events) = try Redlock.observed([url]) { $0.connectTimeout = connectTimeout }
         await events.wait { $0.kind == .nodeDisconnected }
         let error = await #expect(throws: RedlockError.self) {
-            _ = try await redlock.acquire("resource", ttl: .seconds(60))
+            _ = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         }
         await redlock.shutdown()
         #expect([.unavailable, .accessDenied].contains(error?.code))
@@ -82,7 +82,7 @@ struct RejectedConnectionTests {
         let (redlock, events) = try Redlock.withQuarantine([cluster.urls[1]])
         await events.wait { $0.kind == .nodeDisconnected }
         let error = await #expect(throws: RedlockError.self) {
-            _ = try await redlock.acquire("resource", ttl: .seconds(60))
+            _ = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         }
         #expect(error?.votes.map(\.detail) == ["it is a replica; writes go to its primary"])
         #expect(events.events.map(\.kind).contains(.nodeQuarantined) == false)
@@ -108,7 +108,7 @@ struct RejectedConnectionTests {
         let (redlock, events) = try Redlock.observed(names)
         await events.nodesConnected(3)
         let error = await #expect(throws: RedlockError.self) {
-            _ = try await redlock.acquire("resource", ttl: .seconds(60))
+            _ = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         }
         #expect(error?.code == .unavailable)
         let aliases = error?.votes.filter { $0.kind == .sameServer } ?? []
@@ -123,7 +123,7 @@ struct RejectedConnectionTests {
 
         // With enough other servers, an extra name does no harm.
         let (other, _) = try Redlock.observed([names[0], cluster.urls[1], names[1]])
-        let lease = try await other.acquire("resource", ttl: .seconds(60))
+        let lease = try await other.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         try await lease.extend()
         await lease.release()
         await other.shutdown()

@@ -22,7 +22,7 @@ struct EtcdTests {
     /// What the node says instead of a lock.
     private static func refusal(of redlock: Redlock, ttl: Duration = ttl) async -> String {
         do {
-            await (try redlock.acquire("resource", ttl: ttl, autoRenew: false)).release()
+            await (try redlock.acquire("resource", ttl: ttl, waitingUpTo: .zero, autoRenew: false)).release()
             return "it was granted"
         } catch {
             return (error as? RedlockError)?.votes.first?.detail ?? "\(error)"
@@ -58,7 +58,7 @@ struct EtcdTests {
     func revoked() async throws {
         let server = try await EtcdServer.start()
         let redlock = try Redlock.forTest([server.url])
-        let lease = try await redlock.acquire("resource", ttl: Self.ttl)
+        let lease = try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)
         let leases = try server.ask("/v3/lease/leases", request: .object([])).elements(of: "leases").compactMap {
             $0.integer("ID")
         }
@@ -66,7 +66,7 @@ struct EtcdTests {
         let error = await #expect(throws: RedlockError.self) { try await lease.extend() }
         #expect(error?.votes.first?.kind == .missing)
         await lease.release()
-        await (try redlock.acquire("other", ttl: Self.ttl)).release()
+        await (try redlock.acquire("other", ttl: Self.ttl, waitingUpTo: .zero)).release()
         await redlock.shutdown()
     }
 
@@ -90,7 +90,7 @@ struct EtcdTests {
         try proxy.start(tap: LinkProxy.Tap(inspector: { _ in stranger }, late: { _, _, _ in }))
         defer { proxy.stop() }
         let redlock = try Redlock.forTest(["etcd://client:secret@127.0.0.1:\(proxy.ports[0])"])
-        let lease = try await redlock.acquire("held", ttl: .seconds(600), autoRenew: false)
+        let lease = try await redlock.acquire("held", ttl: .seconds(600), waitingUpTo: .zero, autoRenew: false)
         isHostile.withLock { $0 = true }
         #expect(await Self.refusal(of: redlock, ttl: .seconds(30)).contains("replaced this client's lease"))
         await #expect(throws: RedlockError.self) { try await lease.extend(ttl: .seconds(800)) }
@@ -143,7 +143,7 @@ struct EtcdTests {
             #expect(refusal.contains(words), "\(refusal)")
             await redlock.shutdown()
         }
-        let lease = try await redlock.acquire("resource", ttl: Self.ttl)
+        let lease = try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)
         // This ends all tokens.
         guard case .string(let token)? = try ask("authenticate", ["name": "root", "password": "secret"])["token"] else {
             Issue.record("no token")
@@ -164,8 +164,10 @@ struct EtcdTests {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for index in 1...8 {
                 group.addTask {
-                    try await redlock.acquire(Resource("r\(index)"), ttl: ttl - .seconds(index), autoRenew: false)
-                        .release()
+                    try await redlock.acquire(
+                        Resource("r\(index)"), ttl: ttl - .seconds(index), waitingUpTo: .zero, autoRenew: false
+                    )
+                    .release()
                 }
             }
             try await group.waitForAll()
@@ -180,14 +182,16 @@ struct EtcdTests {
         defer { proxy.stop() }
         let (redlock, events) = try Redlock.withQuarantine(["etcd://127.0.0.1:\(proxy.ports[0])"])
         let rival = try Redlock.forTest([old.url])
-        let held = try await rival.acquire("resource", ttl: Self.ttl)
-        await #expect(throws: RedlockError.self) { try await redlock.acquire("resource", ttl: Self.ttl) }
+        let held = try await rival.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)
+        await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)
+        }
         proxy.change(0) { ($0.port, $0.delay) = (new.port, 5_000_000) }
         // The requests would sit out the quarantine, so they are cancelled once it has begun.
         let requests = Task {
             while !Task.isCancelled {
                 async let others: Void? = try? Self.overlapRequests(of: redlock)
-                #expect((try? await redlock.acquire("resource", ttl: Self.ttl)) == nil)
+                #expect((try? await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)) == nil)
                 await others
                 try await Task.sleep(for: .milliseconds(20))
             }
@@ -225,7 +229,7 @@ struct EtcdTests {
         let server = try await EtcdServer.start()
         let redlock = try Redlock.forTest([server.url])
         func revision() async throws -> Int64 {
-            let lease = try await redlock.acquire("other", ttl: Self.ttl)
+            let lease = try await redlock.acquire("other", ttl: Self.ttl, waitingUpTo: .zero)
             let status = try await redlock.status(of: "other")
             await lease.release()
             return try #require(status.nodes[0].revision)
@@ -254,7 +258,7 @@ struct EtcdTests {
         let server = try await OtherStore.etcd.start(certificate: pair.certificate, key: pair.key)
         let url = "\(server.url)?ca=\(certificates.authority)"
         let redlock = try Redlock.forTest([url])
-        await (try redlock.acquire("resource", ttl: Self.ttl)).release()
+        await (try redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)).release()
         await redlock.shutdown()
         let plain = try await EtcdServer.start()
         for (url, words) in [
@@ -290,7 +294,7 @@ struct EtcdTests {
     func sharedTicket() async throws {
         let server = try await EtcdServer.start()
         let clients = try (0..<16).map { _ in try Redlock.forTest([server.url]) }
-        let ticket = try await clients[0].acquire("resource", ttl: Self.ttl).detach()
+        let ticket = try await clients[0].acquire("resource", ttl: Self.ttl, waitingUpTo: .zero).detach()
         try await withThrowingTaskGroup { group in
             for client in clients {
                 group.addTask {
@@ -322,9 +326,9 @@ struct EtcdTests {
         let names = (0..<8).map { Resource("r\($0)") }
         var held: [Lease] = []
         for (index, name) in names.enumerated() where burden == .manyHolders {
-            held.append(try await rival.acquire(name, ttl: Self.ttl - .seconds(index)))
+            held.append(try await rival.acquire(name, ttl: Self.ttl - .seconds(index), waitingUpTo: .zero))
         }
-        let ticket = try await rival.acquire("shared", ttl: Self.ttl).detach()
+        let ticket = try await rival.acquire("shared", ttl: Self.ttl, waitingUpTo: .zero).detach()
         let (ours, theirs) = (
             try await redlock.adopt(ticket, autoRenew: false), try await rival.adopt(ticket, autoRenew: false)
         )
@@ -385,7 +389,7 @@ struct EtcdTests {
         let (redlock, events) = try Redlock.observed([members[0].url]) { $0.nodeTimeout = .seconds(5) }
         let (waiter, _) = try Redlock.observed([members[0].url])
         await events.nodesConnected(1)
-        let lease = try await redlock.acquire("resource", ttl: .seconds(60))
+        let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         for member in members.dropFirst() {
             // One of the three may be gone. If it led the others, they choose another leader.
             await onOwnThread { member.kill() }

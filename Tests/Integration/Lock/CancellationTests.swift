@@ -65,7 +65,7 @@ struct CancellationTests {
         await events.nodesConnected(3)
         for turn in 1...200 {
             let name = Resource("resource:\(turn)")
-            let task = Task { try await redlock.acquire(name, ttl: .seconds(60)) }
+            let task = Task { try await redlock.acquire(name, ttl: .seconds(60), waitingUpTo: .zero) }
             await events.wait { $0.kind == .attempt && $0.resource == name }
             // Cancel at some point between the first vote and the caller's next step.
             for _ in 0..<turn % 20 { await Task.yield() }
@@ -82,7 +82,7 @@ struct CancellationTests {
         let redlock = try nodes.client()
         let (begun, body) = AsyncStream<Void>.makeStream()
         let task = Task {
-            try await redlock.withLock("resource", ttl: .seconds(60)) { _ in
+            try await redlock.withLock("resource", ttl: .seconds(60), waitingUpTo: .zero) { _ in
                 body.finish()
                 try await Task.sleep(for: .seconds(600))
             }

@@ -36,7 +36,7 @@ struct DistanceTests {
         let (redlock, events) = try Redlock.observed([scene.url]) {
             ($0.nodeTimeout, $0.connectTimeout) = (.milliseconds(500), .seconds(60))
         }
-        async let lease = redlock.acquire("resource", ttl: .seconds(60))
+        async let lease = redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         await events.wait(for: .attempt)
         // Nothing shows that the node timeout has passed.
         try await Task.sleep(for: .milliseconds(2_100))
@@ -55,7 +55,7 @@ struct DistanceTests {
         await other.release()
         scene.nodes[0].forgetScripts()
         scene.proxy.change(0) { $0.blocksToClient += 1 }
-        let request = Task { try await redlock.acquire("resource", ttl: .seconds(600)) }
+        let request = Task { try await redlock.acquire("resource", ttl: .seconds(600), waitingUpTo: .zero) }
         await events.wait { $0.resource == "resource" && [.retry, .refused].contains($0.kind) }
         let ending = Task { await redlock.shutdown() }
         // Until the release has timed out too, on all stores but etcd.

@@ -90,7 +90,7 @@ struct FaultTests {
             $0.nodeTimeout = .seconds(60)
         }
         for turn in 1...3 {
-            let lease = try await redlock.acquire("resource:\(turn)", ttl: .seconds(60))
+            let lease = try await redlock.acquire("resource:\(turn)", ttl: .seconds(60), waitingUpTo: .zero)
             try await lease.extend()
             await lease.release()
         }
@@ -108,7 +108,7 @@ struct FaultTests {
         }
         // Only once, because the next attempt would use a script, and the server answers that without the invalid
         // bytes. The test does not check that the lease is valid: on a busy machine it may have expired by now.
-        let lease = try await redlock.acquire("resource", ttl: .seconds(60))
+        let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         await events.wait { $0.kind == .nodeDisconnected && $0.reason.hasPrefix("protocol error") }
         withExtendedLifetime((server, lease)) {}
     }
@@ -122,7 +122,7 @@ struct FaultTests {
         await events.nodesConnected(5)
         for node in nodes[..<2] { fault.befall(node) }
         for turn in 1...3 {
-            let lease = try await redlock.acquire("resource:\(turn)", ttl: .seconds(60))
+            let lease = try await redlock.acquire("resource:\(turn)", ttl: .seconds(60), waitingUpTo: .zero)
             try await lease.extend()
             await lease.release()
         }
@@ -138,7 +138,7 @@ struct FaultTests {
         let (urls, servers) = try nodes(cluster, faulty: 3, fault, wire)
         let redlock = try Redlock(nodes: urls)
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.acquire("resource", ttl: .seconds(60))
+            try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         }
         #expect([.unavailable, .accessDenied].contains(error?.code))
         #expect(error?.votes.count == 5)
@@ -164,7 +164,7 @@ struct FaultTests {
         await events.nodesConnected(5)
         for node in nodes[..<3] { fault.befall(node) }
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.acquire("resource", ttl: .seconds(60))
+            try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         }
         #expect(error?.code == .unavailable)
         for node in nodes { node.resume() }
@@ -195,7 +195,7 @@ struct FaultTests {
         let (redlock, events) = try nodes.observed()
         await events.nodesConnected(3)
         nodes[2].pause()
-        let lease = try await redlock.acquire("resource", ttl: .seconds(60))
+        let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         // The third node has the SET, unread. The release follows it on the same connection.
         await lease.release()
         nodes[2].resume()

@@ -50,10 +50,10 @@ struct FencedResourceTests {
             ).hasSuffix("1")
         }
         let redlock = try Redlock.forTest([server.url])
-        let first = try await redlock.acquire("invoice:42", .fenced, ttl: .seconds(60))
+        let first = try await redlock.acquire("invoice:42", .fenced, ttl: .seconds(60), waitingUpTo: .zero)
         for total in 1...2 { #expect(try write(total, under: first)) }
         await first.release()
-        #expect(try await redlock.withLock("invoice:42", .fenced) { try write(3, under: $0) })
+        #expect(try await redlock.withLock("invoice:42", .fenced, waitingUpTo: .zero) { try write(3, under: $0) })
         #expect(try !write(4, under: first))
         #expect(try server.administrate("SELECT total FROM invoice") == "3")
         await redlock.shutdown()

@@ -21,14 +21,14 @@ struct FencingTests {
         let (redlock, events) = try Redlock.observed(cluster.urls) { $0.fencing = true }
         await events.nodesConnected(5)
         // A first lock, so that the nodes learn the scripts.
-        let first = try await redlock.acquire("warm-up", ttl: .seconds(30))
+        let first = try await redlock.acquire("warm-up", ttl: .seconds(30), waitingUpTo: .zero)
         // Otherwise a node without the key may not have executed anything yet.
         try await eventually("all keys") { !cluster.values(of: "warm-up").contains(nil) }
         await first.release()
         try await eventually("released") { !cluster.hasKey("warm-up") }
         for node in cluster.nodes { node.command("CONFIG", "RESETSTAT") }
 
-        let lease = try await redlock.acquire("invoice:42", ttl: .seconds(30))
+        let lease = try await redlock.acquire("invoice:42", ttl: .seconds(30), waitingUpTo: .zero)
         let token = try #require(lease.fencingTokenIfAny)
         // After this test was written, and before 2100.
         #expect((1_760_000_000_000_000..<4_102_444_800_000_000).contains(token))
@@ -52,7 +52,7 @@ struct FencingTests {
     func off(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.client()
-        let lease = try await redlock.acquire("r", ttl: .seconds(30))
+        let lease = try await redlock.acquire("r", ttl: .seconds(30), waitingUpTo: .zero)
         #expect(lease.fencingTokenIfAny == nil)
         await lease.release()
         await redlock.shutdown()
@@ -64,7 +64,7 @@ struct FencingTests {
         let nodes = try await startNodes(on: store)
         for node in nodes[1...] { node.setFencingNumber(of: "r", to: 3_000_000_000_000_000) }
         let (redlock, events) = try fenced(nodes)
-        let lease = try await redlock.acquire("r", ttl: .seconds(30))
+        let lease = try await redlock.acquire("r", ttl: .seconds(30), waitingUpTo: .zero)
         #expect(lease.fencingTokenIfAny == 3_000_000_000_000_001)
         #expect(events.events.first { $0.kind == .fencingTokenRaised }?.fencingToken == 3_000_000_000_000_001)
         await lease.release()
@@ -80,14 +80,16 @@ struct FencingTests {
         let (redlock, events) = try Redlock.observed(cluster.urls) { $0.fencing = true }
         await events.nodesConnected(3)
         cluster.nodes[0].command("SET", "{r}:fencing", value)
-        let lease = try await redlock.acquire("r", ttl: .seconds(30))
+        let lease = try await redlock.acquire("r", ttl: .seconds(30), waitingUpTo: .zero)
         #expect(lease.fencingTokenIfAny != nil)
         await lease.release()
         try await eventually("released") { !cluster.hasKey("r") }
 
         cluster.nodes[1].command("DEL", "{r}:fencing")
         cluster.nodes[1].command("RPUSH", "{r}:fencing", "1")
-        let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(30)) }
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("r", ttl: .seconds(30), waitingUpTo: .zero)
+        }
         #expect(error?.code == .unavailable)
         let details = error?.votes.filter { $0.kind == .errorReply }.map(\.detail) ?? []
         #expect(
@@ -155,7 +157,9 @@ struct FencingTests {
         await events.nodesConnected(3)
         // A number that two of three nodes report counts as known to two of three, unless it is above the limit.
         if number >= Self.highestToken {
-            let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(60)) }
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .zero)
+            }
             #expect(error?.code == .unavailable)
             let details = error?.votes.filter { $0.kind == .errorReply }.map(\.detail) ?? []
             #expect(details.count == 2)
@@ -171,8 +175,10 @@ struct FencingTests {
         let (with, _) = try fenced(nodes)
         let without = try nodes.client()
         let (holder, other) = fencedHolds ? (with, without) : (without, with)
-        let lease = try await holder.acquire("r", ttl: .seconds(30))
-        let error = await #expect(throws: RedlockError.self) { try await other.acquire("r", ttl: .seconds(30)) }
+        let lease = try await holder.acquire("r", ttl: .seconds(30), waitingUpTo: .zero)
+        let error = await #expect(throws: RedlockError.self) {
+            try await other.acquire("r", ttl: .seconds(30), waitingUpTo: .zero)
+        }
         #expect(error?.code == .heldByAnother)
         await lease.release()
         let next = try await other.acquire("r", ttl: .seconds(30), waitingUpTo: .seconds(30))

@@ -14,7 +14,7 @@ struct HealthyTests {
         await events.nodesConnected(5)
         for node in cluster.nodes { node.command("CONFIG", "RESETSTAT") }
 
-        let lease = try await redlock.acquire("invoice:42", ttl: .seconds(30))
+        let lease = try await redlock.acquire("invoice:42", ttl: .seconds(30), waitingUpTo: .zero)
         // The late votes of the broadcast: all five keys are there when all five have answered.
         try await eventually("a key on every node") { !cluster.values(of: "invoice:42").contains(nil) }
         let values = cluster.values(of: "invoice:42")
@@ -46,8 +46,10 @@ struct HealthyTests {
         let nodes = try await startNodes(3, on: store)
         let anna = try nodes.client()
         let bert = try nodes.client()
-        let lease = try await anna.acquire("report", ttl: .seconds(30))
-        let error = await #expect(throws: RedlockError.self) { try await bert.acquire("report", ttl: .seconds(30)) }
+        let lease = try await anna.acquire("report", ttl: .seconds(30), waitingUpTo: .zero)
+        let error = await #expect(throws: RedlockError.self) {
+            try await bert.acquire("report", ttl: .seconds(30), waitingUpTo: .zero)
+        }
         #expect(error?.code == .heldByAnother)
         #expect(error?.votes.count { $0.kind == .heldByAnother } ?? 0 >= 2)
         await lease.release()
@@ -78,7 +80,7 @@ struct HealthyTests {
         let cluster = try await startCluster(nodes: 3)
         let redlock = try Redlock.forTest(cluster.urls)
 
-        let lease = try await redlock.acquire("shared", ttl: .seconds(30))
+        let lease = try await redlock.acquire("shared", ttl: .seconds(30), waitingUpTo: .zero)
         try await eventually("all keys") { !cluster.values(of: "shared").contains(nil) }
         for node in cluster.nodes { #expect(node.command("SET", "shared", "foreign", "NX", "PX", "30000") == .null) }
         await lease.release()
@@ -87,7 +89,9 @@ struct HealthyTests {
         for node in cluster.nodes {
             #expect(node.command("SET", "shared", "foreign", "NX", "PX", "30000") == .status("OK"))
         }
-        let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("shared", ttl: .seconds(30)) }
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("shared", ttl: .seconds(30), waitingUpTo: .zero)
+        }
         #expect(error?.code == .heldByAnother)
         await redlock.shutdown()
         #expect(cluster.values(of: "shared") == ["foreign", "foreign", "foreign"])
@@ -99,7 +103,7 @@ struct HealthyTests {
     func withLock(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store, hasOwnTime: true)
         let (redlock, events) = try nodes.observed()
-        let value = try await redlock.withLock("job", ttl: .seconds(6)) { lease in
+        let value = try await redlock.withLock("job", ttl: .seconds(6), waitingUpTo: .zero) { lease in
             let first = lease.validUntil
             await nodes.passTime(until: events) { $0.kind == .renewed }
             try await eventually("the end has moved") { lease.validUntil > first }
@@ -116,7 +120,7 @@ struct HealthyTests {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.client()
         await #expect(throws: Mishap.self) {
-            try await redlock.withLock("job", ttl: .seconds(30)) { _ in throw Mishap() }
+            try await redlock.withLock("job", ttl: .seconds(30), waitingUpTo: .zero) { _ in throw Mishap() }
         }
         await redlock.shutdown()
         #expect(!nodes.hasKey("job"))
@@ -128,7 +132,7 @@ struct HealthyTests {
     func extendByHand(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.client()
-        let lease = try await redlock.acquire("report", ttl: .seconds(25))
+        let lease = try await redlock.acquire("report", ttl: .seconds(25), waitingUpTo: .zero)
         let first = lease.validUntil
         let again = try await lease.extend()
         #expect(again > first, "by the ttl that it was acquired with")
@@ -167,8 +171,8 @@ struct HealthyTests {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed()
         let other = try nodes.client()
-        let taken = try await other.acquire("taken", ttl: .seconds(60))
-        let lease = try await redlock.acquire("report", ttl: .seconds(60), autoRenew: true)
+        let taken = try await other.acquire("taken", ttl: .seconds(60), waitingUpTo: .zero)
+        let lease = try await redlock.acquire("report", ttl: .seconds(60), waitingUpTo: .zero, autoRenew: true)
         let waiter = Task {
             try await redlock.acquire("taken", ttl: .seconds(60), waitingUpTo: .seconds(600))
         }
@@ -184,7 +188,9 @@ struct HealthyTests {
         #expect(!lease.isValid)
         #expect(!nodes.hasKey("report"))
         await lease.release()
-        let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("report", ttl: .seconds(60)) }
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("report", ttl: .seconds(60), waitingUpTo: .zero)
+        }
         #expect(error?.code == .shutDown)
         await redlock.shutdown()
         await taken.release()
@@ -201,8 +207,10 @@ struct HealthyTests {
         let nodes = try await startNodes(1, on: store)
         try await initialize(nodes.urls, keyPrefix: "pre:")
         let (redlock, _) = try nodes.observed { $0.keyPrefix = "pre:" }
-        let lease = try await redlock.acquire(resource, ttl: .seconds(30))
-        let error = await #expect(throws: RedlockError.self) { try await redlock.acquire(resource, ttl: .seconds(30)) }
+        let lease = try await redlock.acquire(resource, ttl: .seconds(30), waitingUpTo: .zero)
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire(resource, ttl: .seconds(30), waitingUpTo: .zero)
+        }
         #expect(error?.code == .heldByAnother)
         #expect(nodes[0].keyCount == 1)
         await lease.release()
@@ -219,7 +227,8 @@ struct HealthyTests {
             for task in 0..<100 {
                 group.addTask {
                     for turn in 0..<10 {
-                        let lease = try await redlock.acquire("task:\(task):\(turn)", ttl: .seconds(30))
+                        let lease = try await redlock.acquire(
+                            "task:\(task):\(turn)", ttl: .seconds(30), waitingUpTo: .zero)
                         #expect(lease.isValid)
                         await lease.release()
                     }

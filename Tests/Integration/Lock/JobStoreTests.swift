@@ -210,7 +210,7 @@ private struct JobChecks {
     private func runsAndPlainLockExcludeEachOther() async throws {
         try await attempt("b", run: "done", by: one)
         try await attempt("b", run: "slow", by: one) { () throws in
-            #expect(try await other.tryLock("b") == nil)
+            #expect(try await other.tryAcquire("b") == nil)
             let error = await #expect(throws: RedlockError.self) {
                 try await other.once("b", run: ScheduledRun("next")) { _ in }
             }

@@ -38,7 +38,7 @@ struct LossTests {
     func margin(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store, hasOwnTime: true)
         let (redlock, events) = try nodes.observed { $0.lossMargin = .seconds(4) }
-        let lease = try await redlock.acquire("resource", ttl: .seconds(8), autoRenew: false)
+        let lease = try await redlock.acquire("resource", ttl: .seconds(8), waitingUpTo: .zero, autoRenew: false)
         await nodes.passTime(until: events) { $0.kind == .lost }
         let loss = await lease.waitForLoss()
         #expect(loss?.code == .lost)
@@ -58,7 +58,7 @@ struct LossTests {
         let nodes = try await startNodes(3, on: store, hasOwnTime: true)
         let redlock = try nodes.client()
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.withLock("resource", ttl: .seconds(60)) { lease in
+            try await redlock.withLock("resource", ttl: .seconds(60), waitingUpTo: .zero) { lease in
                 try await nodes.takeAway("resource")
                 // On real servers, the lease would extend itself only after 20 s.
                 if store != .memory { _ = try? await lease.extend() }
@@ -74,7 +74,7 @@ struct LossTests {
     func failedExtension(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.client()
-        let lease = try await redlock.acquire("resource", ttl: .seconds(60))
+        let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         let end = lease.validUntil
         try await nodes.waitUntilAllHave("resource")
         for node in nodes[..<2] { node.kill() }
@@ -93,7 +93,7 @@ struct LossTests {
         let nodes = try await startNodes(3, on: store, hasOwnTime: true)
         let (redlock, _) = try nodes.observed { $0.maximumHold = .seconds(15) }
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.withLock("resource", ttl: .seconds(20)) { _ in
+            try await redlock.withLock("resource", ttl: .seconds(20), waitingUpTo: .zero) { _ in
                 try await nodes.whileTimePasses { try await Task.sleep(for: .seconds(600)) }
             }
         }
@@ -108,7 +108,7 @@ struct LossTests {
     func waitEnds(on store: Store) async throws {
         let nodes = try await startNodes(1, on: store)
         let redlock = try nodes.client()
-        let lease = try await redlock.acquire("resource", ttl: .seconds(60))
+        let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         let cancelled = Task { await lease.waitForLoss() }
         cancelled.cancel()
         #expect(await cancelled.value == nil)

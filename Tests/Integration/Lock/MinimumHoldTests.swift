@@ -23,12 +23,13 @@ struct MinimumHoldTests {
         #expect(nodes.allSatisfy { $0.lifetime(of: "job") < .seconds(620) })
         for redlock in [one, other] {
             let error = await #expect(throws: RedlockError.self) {
-                try await redlock.withLock("job", ttl: .seconds(5)) { _ in }
+                try await redlock.withLock("job", ttl: .seconds(5), waitingUpTo: .zero) { _ in }
             }
             #expect(error?.code == .heldByAnother)
         }
         // A hold that was longer than the minimum leaves nothing.
-        try await one.withLock("other", .exclusive(holdingAtLeast: .zero), ttl: .seconds(5)) { _ in }
+        try await one.withLock("other", .exclusive(holdingAtLeast: .zero), ttl: .seconds(5), waitingUpTo: .zero) { _ in
+        }
         #expect(nodes.values(of: "other").count { $0 == nil } >= 2)
         await one.shutdown()
         await other.shutdown()
@@ -54,7 +55,11 @@ struct MinimumHoldTests {
             {
                 _ = try await redlock.once("a", run: ScheduledRun("b"), ttl: .seconds(5), rememberedFor: .zero) { _ in }
             },
-            { try await redlock.withLock("a", .exclusive(holdingAtLeast: .seconds(-1)), ttl: .seconds(5)) { _ in } },
+            {
+                try await redlock.withLock(
+                    "a", .exclusive(holdingAtLeast: .seconds(-1)), ttl: .seconds(5), waitingUpTo: .zero
+                ) { _ in }
+            },
         ] as [@Sendable () async throws -> Void] {
             let error = await #expect(throws: RedlockError.self) { try await body() }
             #expect(error?.code == .invalidArgument)

@@ -96,7 +96,7 @@ struct NodeChangeTests {
         let late = try Redlock.forTest(Array(new))
         for (holder, other) in [(early, middle), (middle, early), (middle, late), (late, middle)] {
             let lease = try await holder.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(60))
-            #expect(try await other.tryLock("r", ttl: .seconds(60)) == nil)
+            #expect(try await other.tryAcquire("r", ttl: .seconds(60)) == nil)
             #expect(try await middle.status(of: "r").state == .held)
             await lease.release()
             try await eventually("no key is left") { !cluster.hasKey("r") }

@@ -77,7 +77,7 @@ struct QuarantineTests {
     func openConnection(commands: [[String]]) async throws {
         let cluster = try await startCluster(nodes: 1)
         let (redlock, events) = try Redlock.withQuarantine(cluster.urls)
-        let lease = try await redlock.acquire("held", ttl: .seconds(600))
+        let lease = try await redlock.acquire("held", ttl: .seconds(600), waitingUpTo: .zero)
         for command in commands { cluster.nodes[0].command(command) }
         await events.wait(for: .renewed)
         #expect(await redlock.answer().hasPrefix("quarantined") && cluster.hasKey("held"))
@@ -156,7 +156,7 @@ struct QuarantineTests {
         #expect(await redlock.answer() == "granted")
         cluster.nodes[0].command("CONFIG", "RESETSTAT")
         let start = ContinuousClock.now
-        for _ in 1...200 { await (try redlock.acquire("resource", ttl: .seconds(10))).release() }
+        for _ in 1...200 { await (try redlock.acquire("resource", ttl: .seconds(10), waitingUpTo: .zero)).release() }
         guard case .string(let text) = cluster.nodes[0].command("INFO", "commandstats") else {
             Issue.record("no INFO")
             return

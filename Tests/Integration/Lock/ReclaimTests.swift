@@ -15,7 +15,7 @@ struct ReclaimTests {
     func restarts(nodes: Int) async throws {
         let cluster = try await startCluster(nodes: nodes, persistence: .none)
         let (redlock, _) = try Redlock.observed(cluster.urls) { ($0.quarantine, $0.fencing) = (.endless, true) }
-        let lease = try await redlock.acquire("resource", ttl: Self.ttl)
+        let lease = try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)
         try await eventually("all nodes have the key") { !cluster.values(of: "resource").contains(nil) }
         let (token, values) = (lease.fencingTokenIfAny, cluster.values(of: "resource"))
         for _ in 1...2 {
@@ -62,7 +62,7 @@ struct ReclaimTests {
     func broken() async throws {
         let cluster = try await startCluster(nodes: 1, persistence: .none)
         let (redlock, _) = try Redlock.withQuarantine(cluster.urls)
-        let lease = try await redlock.acquire("resource", ttl: Self.ttl)
+        let lease = try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)
         try await cluster.restart()
         try await eventually("the key is back") { cluster.hasKey("resource") }
         try await cluster.expect(
@@ -82,7 +82,7 @@ struct ReclaimTests {
         try await spare.follow(address)
         // The replica never gets the key.
         spare.command("REPLICAOF", "NO", "ONE")
-        let lease = try await redlock.acquire("resource", ttl: Self.ttl)
+        let lease = try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)
         let parking = try ServerProcess()
         for _ in 1...2 {
             spare.command("DEL", "resource")

@@ -22,7 +22,7 @@ struct RepairTests {
         for node in nodes[3...] { node.kill() }
         for node in nodes[3...] { await events.wait { $0.kind == .nodeDisconnected && $0.node == node.name } }
 
-        let lease = try await redlock.acquire("resource", ttl: .seconds(60))
+        let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
 
         try await fourth.start()
         await nodes.passTime(until: events) { $0.kind == .repaired && $0.node == fourth.name }
@@ -44,7 +44,7 @@ struct RepairTests {
         let nodes = try await startNodes(on: store, hasOwnTime: true)
         let (redlock, events) = try nodes.observed { $0.nodeTimeout = Self.nodeTimeout }
         await events.nodesConnected(5)
-        let lease = try await redlock.acquire("resource", ttl: .seconds(30))
+        let lease = try await redlock.acquire("resource", ttl: .seconds(30), waitingUpTo: .zero)
         try await nodes.waitUntilAllHave("resource")
         nodes[1].delete("resource")
         try await lease.extend()
@@ -84,12 +84,12 @@ struct RepairTests {
         for node in cluster.nodes { node.command("CONFIG", "RESETSTAT") }
 
         for turn in 0..<50 {
-            let lease = try await redlock.acquire("turn:\(turn)", ttl: .seconds(60))
+            let lease = try await redlock.acquire("turn:\(turn)", ttl: .seconds(60), waitingUpTo: .zero)
             await lease.release()
         }
         // Long enough for a few repairs, if there were any.
         let extended = events.events.count { $0.kind == .renewed }
-        try await redlock.withLock("long", ttl: .seconds(4)) { _ in
+        try await redlock.withLock("long", ttl: .seconds(4), waitingUpTo: .zero) { _ in
             try await eventually("extended twice") {
                 events.events.count { $0.kind == .renewed } >= extended + 2
             }
@@ -116,7 +116,7 @@ struct RepairTests {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed()
         await events.nodesConnected(3)
-        let lease = try await redlock.acquire("resource", ttl: .seconds(60))
+        let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         try await nodes.waitUntilAllHave("resource")
         for node in nodes[..<2] { node.refuse(.tooFewReplicas) }
         await #expect(throws: RedlockError.self) { try await lease.extend() }

@@ -59,7 +59,7 @@ struct SeveralTests {
         }
         for node in cluster.nodes { node.command("SET", "b", "other", "PX", "600000") }
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.acquire(["a", "b"], ttl: .seconds(10))
+            try await redlock.acquire(["a", "b"], ttl: .seconds(10), waitingUpTo: .zero)
         }
         #expect(error?.code == .heldByAnother)
         await redlock.shutdown()
@@ -72,7 +72,7 @@ struct SeveralTests {
         let (reader, writer) = (try nodes.client(), try nodes.client())
         try await reader.withLock("b", .shared, ttl: .seconds(10), waitingUpTo: .seconds(60)) { _ in
             let error = await #expect(throws: RedlockError.self) {
-                try await writer.acquire(["a", "b"], ttl: .seconds(10))
+                try await writer.acquire(["a", "b"], ttl: .seconds(10), waitingUpTo: .zero)
             }
             #expect(error?.code == .heldByAnother)
         }

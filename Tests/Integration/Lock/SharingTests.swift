@@ -43,18 +43,20 @@ struct SharedLockTests {
     func readers(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.client(), try nodes.client())
-        try await one.withLock("r", .shared, ttl: .seconds(10)) { _ in
-            try await other.withLock("r", .shared, ttl: .seconds(10)) { _ in }
+        try await one.withLock("r", .shared, ttl: .seconds(10), waitingUpTo: .zero) { _ in
+            try await other.withLock("r", .shared, ttl: .seconds(10), waitingUpTo: .zero) { _ in }
             // In the same process too.
             try await Task.detached {
-                try await one.withLock("r", .shared, ttl: .seconds(10)) { _ in }
+                try await one.withLock("r", .shared, ttl: .seconds(10), waitingUpTo: .zero) { _ in }
             }.value
-            let error = await #expect(throws: RedlockError.self) { try await other.acquire("r", ttl: .seconds(10)) }
+            let error = await #expect(throws: RedlockError.self) {
+                try await other.acquire("r", ttl: .seconds(10), waitingUpTo: .zero)
+            }
             #expect(error?.code == .heldByAnother)
         }
         try await other.withLock("r", .exclusive, ttl: .seconds(10), waitingUpTo: .seconds(60)) { _ in
             let error = await #expect(throws: RedlockError.self) {
-                try await one.withLock("r", .shared, ttl: .seconds(10)) { _ in }
+                try await one.withLock("r", .shared, ttl: .seconds(10), waitingUpTo: .zero) { _ in }
             }
             #expect(error?.code == .heldByAnother)
         }
@@ -65,7 +67,7 @@ struct SharedLockTests {
     func upgrade(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.client()
-        try await redlock.withLock("r", .shared, ttl: .seconds(10)) { _ in
+        try await redlock.withLock("r", .shared, ttl: .seconds(10), waitingUpTo: .zero) { _ in
             for reentrant in [false, true] {
                 let error = await #expect(throws: RedlockError.self) {
                     try await redlock.withLock(
@@ -112,7 +114,7 @@ struct SharedLockTests {
         cluster.onAll(
             "ZADD", "r{r}:redlock-holders", "\((time(nil) + 2) * 1_000)", "r " + String(repeating: "d", count: 40))
         let redlock = try Redlock.forTest(cluster.urls)
-        let lease = try await redlock.withLock("r", .shared, ttl: .seconds(10)) { lease in
+        let lease = try await redlock.withLock("r", .shared, ttl: .seconds(10), waitingUpTo: .zero) { lease in
             try await Task.sleep(for: .seconds(3))
             try await lease.extend()
             return lease
@@ -127,14 +129,14 @@ struct SharedLockTests {
     func foreign() async throws {
         let cluster = try await startCluster(nodes: 3)
         let redlock = try Redlock.forTest(cluster.urls)
-        try await redlock.withLock("r", .shared, ttl: .seconds(10)) { _ in
+        try await redlock.withLock("r", .shared, ttl: .seconds(10), waitingUpTo: .zero) { _ in
             // One node may not have answered yet.
             let refusals = cluster.nodes.count { $0.command("SET", "r", "other", "NX", "PX", "1000") == .null }
             #expect(refusals >= 2)
         }
         for node in cluster.nodes { node.command("SET", "r", "other", "NX", "PX", "600000") }
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.withLock("r", .shared, ttl: .seconds(10)) { _ in }
+            try await redlock.withLock("r", .shared, ttl: .seconds(10), waitingUpTo: .zero) { _ in }
         }
         #expect(error?.code == .heldByAnother)
         await redlock.shutdown()
@@ -152,7 +154,7 @@ struct PermitTests {
                 second in
                 #expect(Set([first.permit, second.permit]) == [0, 1])
                 let error = await #expect(throws: RedlockError.self) {
-                    try await redlocks[2].withLock("p", .permit(of: 2), ttl: .seconds(10)) { _ in }
+                    try await redlocks[2].withLock("p", .permit(of: 2), ttl: .seconds(10), waitingUpTo: .zero) { _ in }
                 }
                 #expect(error?.code == .heldByAnother)
             }
@@ -218,7 +220,7 @@ struct PermitTests {
         await second.release()
         for count in [0, -1, 257] {
             let error = await #expect(throws: RedlockError.self) {
-                try await one.withLock("p", .permit(of: count), ttl: .seconds(10)) { _ in }
+                try await one.withLock("p", .permit(of: count), ttl: .seconds(10), waitingUpTo: .zero) { _ in }
             }
             #expect(error?.message.contains("from 1 to 256") == true)
         }

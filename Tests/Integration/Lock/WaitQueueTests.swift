@@ -44,7 +44,7 @@ struct WaitQueueTests {
         plantReaders(1, cluster)
         plant(cluster, endingIn: 3_000, length: length)
         let redlock = try Redlock.forTest(cluster.urls)
-        #expect(try await (redlock.tryLock("r", .shared, ttl: .seconds(10)) == nil) == counts)
+        #expect(try await (redlock.tryAcquire("r", .shared, ttl: .seconds(10)) == nil) == counts)
         await redlock.shutdown()
     }
 
@@ -86,7 +86,7 @@ struct WaitQueueTests {
         let count = Limits.passedWaiters + beyondLimit
         cluster.onAll("EVAL", "for i=1,\(count) do redis.call('zadd','r{r}:redlock-queue',0,\(entry)) end", "0")
         let redlock = try Redlock.forTest(cluster.urls)
-        #expect(try await (redlock.tryLock("r", .shared, ttl: .seconds(10)) != nil) == isGranted)
+        #expect(try await (redlock.tryAcquire("r", .shared, ttl: .seconds(10)) != nil) == isGranted)
         await redlock.shutdown()
     }
 
@@ -103,7 +103,7 @@ struct WaitQueueTests {
                 return try #require(Int(line.drop { !$0.isNumber }))
             }
             let (redlock, before) = (try Redlock.forTest(cluster.urls), try size())
-            try await redlock.withLock("r", .shared) { _ = try await $0.extend() }
+            try await redlock.withLock("r", .shared, waitingUpTo: .zero) { _ = try await $0.extend() }
             sizes.append(try size() - before)
             let status = try await redlock.status(of: "r")
             #expect(
@@ -120,9 +120,9 @@ struct WaitQueueTests {
         let cluster = try await startCluster(nodes: 1)
         plantReaders(Limits.readers - 1, cluster)
         let redlock = try Redlock.forTest(cluster.urls)
-        let last = try await redlock.acquire("r", .shared, ttl: .seconds(60))
+        let last = try await redlock.acquire("r", .shared, ttl: .seconds(60), waitingUpTo: .zero)
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.acquire("r", .shared, ttl: .seconds(10))
+            try await redlock.acquire("r", .shared, ttl: .seconds(10), waitingUpTo: .zero)
         }
         #expect("\(error as Any)".contains("has 100000 readers, which is the limit"))
         try await last.extend()
@@ -154,8 +154,8 @@ struct WaitQueueTests {
         let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.forTest(cluster.urls)
         let leases = [
-            try await redlock.acquire("r", kind, ttl: .seconds(60)),
-            try await redlock.acquire("r", kind, ttl: .seconds(60)),
+            try await redlock.acquire("r", kind, ttl: .seconds(60), waitingUpTo: .zero),
+            try await redlock.acquire("r", kind, ttl: .seconds(60), waitingUpTo: .zero),
         ]
         cluster.onAll("CONFIG", "SET", "maxmemory", "1")
         for lease in leases {
@@ -191,7 +191,7 @@ struct WaitQueueTests {
     func byOthers(isBroken: Bool) async throws {
         let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.forTest(cluster.urls)
-        let lease = try await redlock.acquire("r", ttl: .seconds(60))
+        let lease = try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .zero)
         let ticket = try await lease.detach()
         cluster.onAll(
             "ZADD", "r{r}:redlock-queue", "0",
@@ -210,8 +210,10 @@ struct WaitQueueTests {
     func collision() async throws {
         let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.forTest(cluster.urls)
-        try await redlock.withLock("r{r}:redlock-holders") { lease in
-            await #expect(throws: RedlockError.self) { try await redlock.acquire("r", .shared, ttl: .seconds(10)) }
+        try await redlock.withLock("r{r}:redlock-holders", waitingUpTo: .zero) { lease in
+            await #expect(throws: RedlockError.self) {
+                try await redlock.acquire("r", .shared, ttl: .seconds(10), waitingUpTo: .zero)
+            }
             _ = try await lease.extend()
         }
         await redlock.shutdown()
@@ -221,8 +223,10 @@ struct WaitQueueTests {
     func reserved() async throws {
         let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.forTest(cluster.urls)
-        try await redlock.withLock("r") { _ in plant(cluster, endingIn: 3_000, length: 3_600) }
-        let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(10)) }
+        try await redlock.withLock("r", waitingUpTo: .zero) { _ in plant(cluster, endingIn: 3_000, length: 3_600) }
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("r", ttl: .seconds(10), waitingUpTo: .zero)
+        }
         #expect(error?.message.contains("is reserved") == true)
         await redlock.shutdown()
     }
@@ -233,7 +237,7 @@ struct WaitQueueTests {
         // Each client writes to another node first.
         let clients = try (0..<3).map { try Redlock.forTest(Array(cluster.urls[$0...] + cluster.urls[..<$0])) }
         for round in 1...100 {
-            let tries = clients.map { client in Task { try await client.tryLock("r\(round)", ttl: .seconds(60)) } }
+            let tries = clients.map { client in Task { try await client.tryAcquire("r\(round)", ttl: .seconds(60)) } }
             var leases: [Lease] = []
             for attempt in tries { if let lease = try await attempt.value { leases.append(lease) } }
             #expect(leases.count == 1)
@@ -246,8 +250,8 @@ struct WaitQueueTests {
     func braces() async throws {
         let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.forTest(cluster.urls)
-        try await redlock.withLock("r", .shared) { lease in
-            try await redlock.withLock("{r}", .shared) { _ in }
+        try await redlock.withLock("r", .shared, waitingUpTo: .zero) { lease in
+            try await redlock.withLock("{r}", .shared, waitingUpTo: .zero) { _ in }
             try await lease.extend()
         }
         await redlock.shutdown()

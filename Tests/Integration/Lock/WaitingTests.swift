@@ -172,7 +172,7 @@ struct WaitingTests {
         let (redlock, events) = try waiter(TestNodes(cluster))
         let held = try await holder.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(60))
         // From here on, the nodes know the script.
-        await (try holder.acquire("other", ttl: Self.ttl)).release()
+        await (try holder.acquire("other", ttl: Self.ttl, waitingUpTo: .zero)).release()
         let tasks = (0..<100).map { _ in
             Task { try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: Self.wait) }
         }
@@ -182,7 +182,7 @@ struct WaitingTests {
         }
         let before = cluster.nodes.map { calls("set", $0) }
         // Only the locks of another resource send commands in the meantime.
-        for _ in 0..<200 { await (try holder.acquire("other", ttl: Self.ttl)).release() }
+        for _ in 0..<200 { await (try holder.acquire("other", ttl: Self.ttl, waitingUpTo: .zero)).release() }
         // A quorum is enough for the holder: the last command may still be on its way to the third node.
         try await eventually("every node has the commands") {
             zip(cluster.nodes, before).allSatisfy { calls("set", $0) >= $1 + 200 }

@@ -46,7 +46,7 @@ struct PoolerTests {
         let url = "postgres://client@127.0.0.1:\(pooler.port)/locks"
         let (holder, _) = try Redlock.observed([url]) { $0.fencing = true }
         let (waiter, waiting) = try Redlock.observed([url]) { $0.fallbackDelay = .seconds(3_000) }
-        let lease = try await holder.acquire("resource", ttl: .seconds(3_000))
+        let lease = try await holder.acquire("resource", ttl: .seconds(3_000), waitingUpTo: .zero)
         async let next = waiter.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(3_000))
         await waiting.wait(for: .retry)
         try await lease.extend()
@@ -91,7 +91,9 @@ struct PoolerTests {
         let (holder, _) = try Redlock.observed([server.url])
         let (waiter, waiting) = try Redlock.observed([server.url]) { $0.fallbackDelay = .seconds(3_000) }
         var leases: [Lease] = []
-        for number in 0..<100 { leases.append(try await holder.acquire("lock \(number)", ttl: .seconds(3_000))) }
+        for number in 0..<100 {
+            leases.append(try await holder.acquire("lock \(number)", ttl: .seconds(3_000), waitingUpTo: .zero))
+        }
         let waiters = (0..<100).map { number in
             Task { try await waiter.acquire("lock \(number)", ttl: Self.ttl, waitingUpTo: .seconds(3_000)).release() }
         }

@@ -16,7 +16,7 @@ struct StoreIdentityTests {
     func restart(on store: OtherStore) async throws {
         let server = try await store.start()
         let (redlock, events) = try Redlock.withQuarantine([server.url])
-        let lease = try await redlock.acquire("held", ttl: .seconds(600))
+        let lease = try await redlock.acquire("held", ttl: .seconds(600), waitingUpTo: .zero)
         try await server.restart()
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
         try await eventually("it is extended") { (try? await lease.extend()) != nil }
@@ -58,7 +58,7 @@ struct StoreIdentityTests {
         // The backup lacks this record, so the holder notices the restore even if it renews before the command.
         try await initialize([server.url])
         let (redlock, events) = try Redlock.withQuarantine([server.url])
-        let lease = try await redlock.acquire("held", ttl: .seconds(600))
+        let lease = try await redlock.acquire("held", ttl: .seconds(600), waitingUpTo: .zero)
         server.kill()
         try server.restore()
         try await server.start()
@@ -126,7 +126,7 @@ struct SQLIdentityTests {
         try server.administrate("ALTER TABLE redlock ADD SYSTEM VERSIONING")
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
         let holder = try Redlock.forTest([server.url])
-        let lease = try await holder.acquire("resource", ttl: .seconds(60))
+        let lease = try await holder.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         #expect(try await Redlock.firstAnswer(of: server.url).contains("held"))
         await lease.release()
         await holder.shutdown()
@@ -224,7 +224,7 @@ struct PostgreSQLIdentityTests {
         ])
         try server.administrate("ALTER ROLE client SET synchronous_commit = off")
         let redlock = try Redlock.forTest([server.url])
-        let lease = try await redlock.acquire("resource", ttl: Self.ttl)
+        let lease = try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)
         try await server.restart()
         #expect(server.value(of: "resource") != nil)
         await lease.release()

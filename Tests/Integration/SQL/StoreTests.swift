@@ -31,7 +31,7 @@ struct OtherStoreTests {
                 for (redlock, _) in contenders {
                     group.addTask {
                         do {
-                            return try await redlock.tryLock("race \(race)", ttl: Self.ttl)
+                            return try await redlock.tryAcquire("race \(race)", ttl: Self.ttl)
                         } catch let error as RedlockError where error.message.contains("has locked the row") {
                             // The losers queue for the winner's row. On a busy machine, that can exceed the server's limit.
                             return nil
@@ -72,7 +72,10 @@ struct OtherStoreTests {
                 for number in 0..<50 {
                     group.addTask {
                         while !Task.isCancelled {
-                            guard let lease = try? await redlock.acquire("lock \(number)", ttl: Self.ttl) else {
+                            guard
+                                let lease = try? await redlock.acquire(
+                                    "lock \(number)", ttl: Self.ttl, waitingUpTo: .zero)
+                            else {
                                 try? await Task.sleep(for: .milliseconds(1))
                                 continue
                             }
@@ -130,7 +133,7 @@ struct OtherStoreTests {
         let (waiter, waiting) = try Redlock.observed(urls)
         await events.nodesConnected(4)
         await waiting.nodesConnected(4)
-        let lease = try await holder.acquire("resource", ttl: Self.ttl)
+        let lease = try await holder.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)
         try await eventually("a key on every node") { nodes.allSatisfy { $0.value(of: "resource") != nil } }
         nodes[hung].pause()
         try await lease.extend()
@@ -170,7 +173,7 @@ struct SQLNodeTests {
                     """))
         let redlock = try Redlock.forTest([server.url])
         try await eventually("the rows are gone") {
-            let lease = try? await redlock.acquire("resource", ttl: Self.ttl)
+            let lease = try? await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)
             await lease?.release()
             return await onOwnThread {
                 (try? server.administrate("SELECT count(*) FROM redlock WHERE resource BETWEEN 'old' AND 'ole'")) == "1"
@@ -229,7 +232,7 @@ struct SQLNodeTests {
                     SET GLOBAL TRANSACTION ISOLATION LEVEL SERIALIZABLE
                     """))
         let redlock = try Redlock.forTest([server.url])
-        let lease = try await redlock.acquire("resource", ttl: .seconds(60))
+        let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         #expect(server.lifetime(of: "resource") <= .seconds(60))
         #expect(server.lifetime(of: "resource") > .zero)
         try await lease.extend()
@@ -319,7 +322,7 @@ struct SQLNodeTests {
             CREATE TRIGGER slow BEFORE DELETE ON redlock EXECUTE FUNCTION slow()
             """)
         let redlock = try Redlock.forTest([server.url])
-        let lease = try await redlock.acquire("resource", ttl: Self.ttl)
+        let lease = try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)
         try await lease.extend()
         await lease.release()
         #expect(server.keyCount == 0)
@@ -350,7 +353,7 @@ struct SQLNodeTests {
     func extendedAtItsEnd() async throws {
         let server = try await PostgreSQLServer.start(settings: ["-c", "max_prepared_transactions=1"])
         let redlock = try Redlock.forTest([server.url])
-        let ticket = try await redlock.acquire("resource", ttl: Self.ttl).detach()
+        let ticket = try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero).detach()
         try server.administrate("UPDATE redlock SET expires = 'epoch' WHERE resource = 'resource'")
         try server.administrate(
             "BEGIN; UPDATE redlock SET expires = now() + '1 h' WHERE resource = 'resource'; PREPARE TRANSACTION 'slow'")
@@ -457,7 +460,7 @@ struct SQLFailureTests {
         try server.administrate(scene.change)
         let redlock = try Redlock.forTest([server.url(user: scene.user, database: scene.database)])
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.acquire("resource", ttl: .seconds(60))
+            try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         }
         #expect([.unavailable, .accessDenied].contains(error?.code))
         let detail = error?.votes.first?.detail ?? ""

@@ -151,7 +151,7 @@ extension Redlock {
             }
             group.addTask {
                 do {
-                    await (try self.acquire("resource", ttl: ttl)).release()
+                    await (try self.acquire("resource", ttl: ttl, waitingUpTo: .zero)).release()
                     return "granted"
                 } catch RedlockError.heldByAnother {
                     // A quarantined node can show a holder too. Only the order of the events says what its vote was.

@@ -33,7 +33,7 @@ struct TLSTests {
             $0.fallbackDelay = .seconds(60)
         }
         await events.nodesConnected(3)
-        let lease = try await one.acquire("resource", ttl: .seconds(30))
+        let lease = try await one.acquire("resource", ttl: .seconds(30), waitingUpTo: .zero)
         try await lease.extend()
         async let second = two.acquire("resource", ttl: .seconds(30), waitingUpTo: .seconds(60))
         // The second client hears of the release on a subscription, which is a TLS connection too.

@@ -41,7 +41,7 @@ struct TLSWireTests {
         await events.nodesConnected(1)
         for _ in 1...20 {
             network.proxy.renewKeys(0)
-            let lease = try await redlock.acquire("resource", ttl: .seconds(60))
+            let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
             network.proxy.renewKeys(0)
             try await lease.extend()
             await lease.release()

@@ -43,7 +43,7 @@ struct ClusterTests {
             // So long that only the release can wake the waiter.
             ($0.fencing, $0.fallbackDelay, $0.retryDelay) = (true, .seconds(3_000), .seconds(60))
         }
-        let held = try await holder.acquire("r", ttl: Self.hour, autoRenew: false)
+        let held = try await holder.acquire("r", ttl: Self.hour, waitingUpTo: .zero, autoRenew: false)
         let waiter = Task { try await other.acquire("r", ttl: Self.hour, waitingUpTo: Self.hour, autoRenew: false) }
         let owner = RedisNode(server: try cluster.owner(of: "{redlock}"))
         try await eventually("it is subscribed") { owner.subscribers(to: "{redlock}r") == 1 }
@@ -78,7 +78,7 @@ struct ClusterTests {
         let (redlock, events) = try Redlock.withQuarantine([cluster.url])
         var leases: [Lease] = []
         for (name, kind) in [("r", .exclusive), ("s", .shared), (["a", "b"], .exclusive)] as [(Resource, LockKind)] {
-            leases.append(try await redlock.acquire(name, kind, ttl: Self.hour, autoRenew: false))
+            leases.append(try await redlock.acquire(name, kind, ttl: Self.hour, waitingUpTo: .zero, autoRenew: false))
         }
         let finish = try await onOwnThread { try cluster.beginToMove(slotOf: "{redlock}") }
         for lease in leases { try await lease.extend() }
@@ -139,14 +139,14 @@ struct ClusterTests {
     func leavesMember(reply: String) async throws {
         let cluster = try await LocalShards.start(shards: 2)
         let (redlock, events) = try Redlock.observed([cluster.url])
-        try await redlock.withLock("r") { _ in }
+        try await redlock.withLock("r", waitingUpTo: .zero) { _ in }
         if reply == "MOVED" {
             try await onOwnThread { try cluster.beginToMove(slotOf: "{redlock}")() }
         } else {
             try cluster.owner(of: "{redlock}").command(
                 "CLUSTER", "DELSLOTS", "\(KeySpace(prefix: Array("{redlock}".utf8)).slot)")
         }
-        async let _ = redlock.withLock("r") { _ in }
+        async let _ = redlock.withLock("r", waitingUpTo: .zero) { _ in }
         await events.wait { $0.kind == .nodeDisconnected && $0.reason.contains(reply) }
         await redlock.shutdown()
     }
@@ -167,7 +167,9 @@ struct ClusterTests {
             ($0.quarantine, $0.partitions) = (.endless, 12)
         }
         var granted = 0
-        for index in 0..<120 where (try? await redlock.withLock("job\(index)") { _ in }) != nil { granted += 1 }
+        for index in 0..<120 where (try? await redlock.withLock("job\(index)", waitingUpTo: .zero) { _ in }) != nil {
+            granted += 1
+        }
         #expect((65...95).contains(granted))
         #expect(await !redlock.health.hasQuorum)
         try await cluster.expect(
@@ -223,7 +225,9 @@ struct ClusterTests {
     func amongOthers() async throws {
         let (cluster, plain) = (try await LocalShards.start(shards: 1), try await startCluster(nodes: 1))
         let (redlock, _) = try Redlock.observed([cluster.url, plain.urls[0]])
-        try await redlock.withLock("r") { _ in #expect(plain.hasKey("r") && cluster.servers.hasKey("{redlock}r")) }
+        try await redlock.withLock("r", waitingUpTo: .zero) { _ in
+            #expect(plain.hasKey("r") && cluster.servers.hasKey("{redlock}r"))
+        }
         await redlock.shutdown()
     }
 

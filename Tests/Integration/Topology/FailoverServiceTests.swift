@@ -11,12 +11,12 @@ struct FailoverServiceTests {
     func noFailedRequest(isFlush: Bool) async throws {
         let cluster = try await startCluster(nodes: 1, persistence: .none)
         let (redlock, events) = try Redlock.observed(cluster.urls)
-        try await redlock.withLock("before") { _ in }
+        try await redlock.withLock("before", waitingUpTo: .zero) { _ in }
         if isFlush { cluster.nodes[0].command("FLUSHALL") } else { cluster.nodes[0].kill() }
         try await withThrowingDiscardingTaskGroup { group in
             for index in 1...20 {
                 group.addTask {
-                    try await redlock.withLock("item:\(index)") { _ in
+                    try await redlock.withLock("item:\(index)", waitingUpTo: .zero) { _ in
                         #expect(events.events.contains { $0.kind == .nodeQuarantineEnded })
                     }
                 }
@@ -32,9 +32,11 @@ struct FailoverServiceTests {
     func lostRelease() async throws {
         let cluster = try await startCluster(nodes: 1, persistence: .none)
         let (redlock, _) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
-        try await redlock.withLock("hot", ttl: .seconds(3_600)) { _ in _ = cluster.nodes[0].command("SAVE") }
+        try await redlock.withLock("hot", ttl: .seconds(3_600), waitingUpTo: .zero) { _ in
+            _ = cluster.nodes[0].command("SAVE")
+        }
         try await RedisNode(server: cluster.nodes[0]).restart()
-        try await redlock.withLock("hot") { _ in }
+        try await redlock.withLock("hot", waitingUpTo: .zero) { _ in }
         await redlock.shutdown()
     }
 
@@ -42,7 +44,7 @@ struct FailoverServiceTests {
     func refusedWrites() async throws {
         let cluster = try await startCluster(nodes: 1)
         let (redlock, events) = try Redlock.withQuarantine(cluster.urls, quarantine: .seconds(3))
-        try await redlock.withLock("job", ttl: .seconds(30)) { _ in
+        try await redlock.withLock("job", ttl: .seconds(30), waitingUpTo: .zero) { _ in
             cluster.nodes[0].command("FLUSHALL")
             cluster.nodes[0].command("CONFIG", "SET", "min-replicas-to-write", "1")
             await events.wait(for: .nodeQuarantined)
@@ -69,7 +71,7 @@ struct FailoverServiceTests {
     func noNewConnections() async throws {
         let cluster = try await startCluster(nodes: 1)
         let (redlock, events) = try Redlock.withQuarantine(cluster.urls)
-        try await redlock.withLock("job", ttl: .seconds(12)) { _ in
+        try await redlock.withLock("job", ttl: .seconds(12), waitingUpTo: .zero) { _ in
             cluster.nodes[0].command("CONFIG", "SET", "maxclients", "1")
             await events.wait { $0.kind == .renewed || $0.kind == .renewalFailed }
         }

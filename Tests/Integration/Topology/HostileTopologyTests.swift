@@ -50,7 +50,9 @@ struct HostileTopologyTests {
             """)
         let redlock = try Redlock.forTest(server.urls)
         await withTaskGroup { group in
-            for index in 0..<64 { group.addTask { try? await redlock.withLock("r\(index)") { try await $0.extend() } } }
+            for index in 0..<64 {
+                group.addTask { try? await redlock.withLock("r\(index)", waitingUpTo: .zero) { try await $0.extend() } }
+            }
         }
         await redlock.shutdown()
         server.nodes[0].command("ECHO", "end")

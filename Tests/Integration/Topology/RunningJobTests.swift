@@ -51,7 +51,7 @@ struct RunningJobTests {
         await job.skip(to: "started")
 
         let client = try Redlock(nodes: urls)
-        try await client.withLock("first request") { _ in }
+        try await client.withLock("first request", waitingUpTo: .zero) { _ in }
         let service = Task { await serveRequests(with: client) }
         defer { service.cancel() }
 
@@ -67,7 +67,7 @@ struct RunningJobTests {
         let (failures, longestWait) = await service.value
         #expect(failures.isEmpty != event.failsRequests, "\(event): \(failures.prefix(3))")
         #expect(longestWait > .seconds(2), "\(event): no request waited")
-        try await client.withLock("last request") { _ in }
+        try await client.withLock("last request", waitingUpTo: .zero) { _ in }
         await client.shutdown()
         print("\(event.rawValue): \(failures.count) requests failed, and the longest took \(longestWait)")
         withExtendedLifetime(happen) {}
@@ -80,7 +80,7 @@ struct RunningJobTests {
         for number in 1... {
             let start = ContinuousClock.now
             do {
-                try await client.withLock("request:\(number)") { _ in }
+                try await client.withLock("request:\(number)", waitingUpTo: .zero) { _ in }
             } catch let error as RedlockError {
                 failures.append(error)
             } catch {

@@ -29,7 +29,7 @@ struct SentinelTests {
         try await onOwnThread { try set.waitUntilWatched() }
         let (primary, replica) = (set.servers.nodes[0], set.servers.nodes[1])
         let (redlock, events) = try Redlock.withQuarantine([set.url])
-        let lease = try await redlock.acquire("r", ttl: Self.hour, autoRenew: false)
+        let lease = try await redlock.acquire("r", ttl: Self.hour, waitingUpTo: .zero, autoRenew: false)
         try await eventually("the replica has the key") { replica.command("EXISTS", "r") == .integer(1) }
         replica.command("CONFIG", "SET", "replica-read-only", "no")
         replica.command("DEL", "r")
@@ -101,7 +101,7 @@ struct SentinelTests {
         try await eventually("the failover is announced") {
             sentinel.text("INFO", "sentinel").contains("address=127.0.0.1:\(set.servers.nodes[1].port)")
         }
-        try await bystander.withLock("r") { _ in }
+        try await bystander.withLock("r", waitingUpTo: .zero) { _ in }
         #expect(!events.events.contains { $0.kind == .nodeDisconnected })
         await bystander.shutdown()
     }
@@ -117,7 +117,7 @@ struct SentinelTests {
         let sentinel = set.sentinels.nodes[0]
         for other in set.sentinels.nodes.dropFirst() { other.kill() }
         let (redlock, events) = try Redlock.withQuarantine(["redis+sentinel://127.0.0.1:\(sentinel.port)/main"])
-        try await redlock.withLock("r", ttl: .seconds(12)) { _ in
+        try await redlock.withLock("r", ttl: .seconds(12), waitingUpTo: .zero) { _ in
             let before = connections(of: sentinel)
             await events.wait(for: .renewed)
             #expect(connections(of: sentinel) == before + 1)
@@ -149,11 +149,11 @@ struct SentinelTests {
         let replica = set.servers.nodes[1]
         let (first, _) = try Redlock.withQuarantine([set.url])
         let (second, events) = try Redlock.withQuarantine([set.url])
-        let earlier = try await first.acquire("r", ttl: Self.hour)
+        let earlier = try await first.acquire("r", ttl: Self.hour, waitingUpTo: .zero)
         try await eventually("the replica has the key") { replica.command("EXISTS", "r") == .integer(1) }
         replica.command("REPLICAOF", "NO", "ONE")
         await earlier.release()
-        let lease = try await second.acquire("r", ttl: Self.hour)
+        let lease = try await second.acquire("r", ttl: Self.hour, waitingUpTo: .zero)
         async let exit: Void = first.shutdown()
         set.sentinels.onAll("SENTINEL", "REMOVE", "main")
         set.sentinels.onAll("SENTINEL", "MONITOR", "main", "127.0.0.1", "\(replica.port)", "2")

@@ -12,7 +12,7 @@ struct TopologyPasswordTests {
         servers.onAll("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all")
         servers.onAll("ACL", "SETUSER", "default", "-eval", "-evalsha", "-get", "-set", "-time")
         let (redlock, _) = try Redlock.withQuarantine([url.replacing("://", with: "://app:secret@")])
-        return (redlock, try await redlock.acquire("r", ttl: .seconds(3_600), autoRenew: false))
+        return (redlock, try await redlock.acquire("r", ttl: .seconds(3_600), waitingUpTo: .zero, autoRenew: false))
     }
 
     private func expectRenewal(of lease: Lease, as key: String, on server: LocalNode) async throws {

@@ -6,18 +6,18 @@ import Testing
 @testable import RedlockIntegrationSupport
 
 @Suite("A request that does not wait", .throttled(.servers))
-struct TryLockTests {
-    @Test("tryLock returns a lease, or nil while another client holds the lock", arguments: Store.all)
-    func tryLock(on store: Store) async throws {
+struct TryAcquireTests {
+    @Test("tryAcquire returns a lease, or nil while another client holds the lock", arguments: Store.all)
+    func tryAcquire(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let holder = try nodes.client()
         let redlock = try nodes.client()
         let held = try await holder.acquire("resource", ttl: .seconds(60), waitingUpTo: .seconds(60))
         // Connects first, because an attempt that does not wait needs a connection.
         try await redlock.acquire("other", ttl: .seconds(60), waitingUpTo: .seconds(60)).release()
-        #expect(try await redlock.tryLock("resource", ttl: .seconds(60)) == nil)
+        #expect(try await redlock.tryAcquire("resource", ttl: .seconds(60)) == nil)
         await held.release()
-        let lease = try #require(try await redlock.tryLock("resource", ttl: .seconds(60)))
+        let lease = try #require(try await redlock.tryAcquire("resource", ttl: .seconds(60)))
         #expect(lease.isValid)
         await lease.release()
         await holder.shutdown()
@@ -55,7 +55,7 @@ struct TryLockTests {
     func unavailable() async throws {
         let redlock = try Redlock(nodes: ["redis://127.0.0.1:1", "redis://127.0.0.1:2", "redis://127.0.0.1:3"])
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.tryLock("resource", ttl: .seconds(10))
+            try await redlock.tryAcquire("resource", ttl: .seconds(10))
         }
         #expect(error?.code == .unavailable)
         await redlock.shutdown()
