@@ -17,7 +17,7 @@ extension Redlock.Event {
         case .queued, .attempt, .vote, .fencingTokenRaised, .retry, .acquired, .renewed, .repaired, .released: .debug
         case .refused: [.heldByAnother, .cancelled, .shutDown].contains(code) ? .debug : .error
         case .runSucceeded: code == nil ? .info : .error
-        case .runStarted, .runDelayed, .runInterrupted, .nodeConnected, .nodeAnswers, .nodeQuarantineEnded: .info
+        case .runStarted, .runDelayed, .runInterrupted, .nodeConnected, .nodeResponsive, .nodeQuarantineEnded: .info
         case .lost, .runFailed, .noProgress: .error
         default: .warning
         }

@@ -50,7 +50,7 @@ extension Redlock {
             public static let releaseFailed = Kind(rawValue: "releaseFailed")
             /// An attempt at ``Event/run`` began in this process.
             public static let runStarted = Kind(rawValue: "runStarted")
-            /// The run is done. ``Event/code`` is `notRemembered` if too few nodes have recorded that.
+            /// The run is done. ``Event/code`` is `notRecorded` if too few nodes have recorded that.
             public static let runSucceeded = Kind(rawValue: "runSucceeded")
             /// An attempt at a run failed, or could not be recorded. ``Event/reason`` says why. If its process has died, the next
             /// holder of the job's lock reports it. ``Event/code`` is `attemptsExhausted` if it was the last attempt.
@@ -72,10 +72,10 @@ extension Redlock {
             /// - The node answers, but gives no locks (the password, too many clients, a replica, a Sentinel).
             /// - The node answers that it is not ready.
             public static let nodeDisconnected = Kind(rawValue: "nodeDisconnected")
-            /// A node is slow or hangs: a command is unanswered after the node timeout. Reported once until ``nodeAnswers`` or a reconnect.
+            /// A node is slow or hangs: a command is unanswered after the node timeout. Reported once until ``nodeResponsive`` or a reconnect.
             public static let nodeStalled = Kind(rawValue: "nodeStalled")
             /// A slow node answers in time again. No answer was late for ten node timeouts.
-            public static let nodeAnswers = Kind(rawValue: "nodeAnswers")
+            public static let nodeResponsive = Kind(rawValue: "nodeResponsive")
             /// A node grants no new lock for ``Event/remaining``, because it may have lost locks that it granted.
             /// ``Event/reason`` says why. See ``Configuration/quarantine`` and ``Configuration/watchesClocks``.
             public static let nodeQuarantined = Kind(rawValue: "nodeQuarantined")

@@ -34,8 +34,8 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let notExtended = Code(rawValue: "notExtended")
         /// The task was cancelled. Only in events: the caller gets `CancellationError`.
         package static let cancelled = Code(rawValue: "cancelled")
-        /// The work of a run is done, but fewer nodes than a quorum are known to remember it, so it may be done again.
-        public static let notRemembered = Code(rawValue: "notRemembered")
+        /// The work of a run is done, but fewer nodes than a quorum have confirmed its record, so it may be done again.
+        public static let notRecorded = Code(rawValue: "notRecorded")
         /// An attempt at a run took longer than ``Redlock/JobPolicy/timeLimit``.
         public static let timeLimitExceeded = Code(rawValue: "timeLimitExceeded")
         /// A run has failed as often as ``Redlock/JobPolicy/attempts`` allows.
@@ -101,8 +101,8 @@ extension RedlockError {
     public static var lost: Code { .lost }
     /// ``Code/notExtended``, for `catch`.
     public static var notExtended: Code { .notExtended }
-    /// ``Code/notRemembered``, for `catch`.
-    public static var notRemembered: Code { .notRemembered }
+    /// ``Code/notRecorded``, for `catch`.
+    public static var notRecorded: Code { .notRecorded }
     /// ``Code/timeLimitExceeded``, for `catch`.
     public static var timeLimitExceeded: Code { .timeLimitExceeded }
     /// ``Code/attemptsExhausted``, for `catch`.

@@ -147,7 +147,7 @@ enum RunCommand {
         if lease.isMinimumHoldLost {
             log.warning(
                 "too few nodes confirmed the hold for --at-least: another process may get it earlier",
-                event: RedlockError.Code.notRemembered.rawValue)
+                event: RedlockError.Code.notRecorded.rawValue)
         }
         guard outcome.termination != nil else { return .done(outcome) }
         return .lost(lossWhileStopped(of: lease.resource), outcome)
@@ -175,7 +175,7 @@ enum RunCommand {
             }
             log.failure(
                 "the command has ended, but too few nodes have recorded that: another process may run it again",
-                code: RedlockError.Code.notRemembered.rawValue)
+                code: RedlockError.Code.notRecorded.rawValue)
             Ending.end(exitCode)
         }
     }

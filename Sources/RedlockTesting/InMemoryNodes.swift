@@ -173,7 +173,7 @@ extension InMemoryNodes {
 
 extension InMemoryNodes {
     /// Deletes a key on all nodes, as somebody with `redis-cli` might. The holder learns of it with its next renewal.
-    public func takeAway(_ key: some Redlock.ResourceConvertible) {
+    public func deleteKey(_ key: some Redlock.ResourceConvertible) {
         let key = key.lockResource
         change { state, _ in
             for node in state.nodes.indices { state.nodes[node].delete(ResourceKey(bytes: key.bytes)) }
@@ -184,12 +184,12 @@ extension InMemoryNodes {
     ///
     /// - Returns: The owner ID of that process, as in ``holder(of:)``.
     @discardableResult
-    public func occupy(_ key: some Redlock.ResourceConvertible, for time: Duration) -> String {
+    public func holdAsAnotherClient(_ key: some Redlock.ResourceConvertible, for time: Duration) -> String {
         let key = key.lockResource
         let ownerID = Self.newOwnerID()
         change { state, now in
             for node in state.nodes.indices {
-                state.nodes[node].occupy(key.bytes, ownerID: ownerID, for: time, at: now)
+                state.nodes[node].holdAsAnotherClient(key.bytes, ownerID: ownerID, for: time, at: now)
             }
         }
         return ownerID.description
@@ -203,7 +203,7 @@ extension InMemoryNodes {
 
 extension InMemoryNode {
     /// Deletes a key on this node alone.
-    public func takeAway(_ key: some Redlock.ResourceConvertible) {
+    public func deleteKey(_ key: some Redlock.ResourceConvertible) {
         let key = key.lockResource
         nodes.change(index) { node, _ in node.delete(ResourceKey(bytes: key.bytes)) }
     }
@@ -212,10 +212,10 @@ extension InMemoryNode {
     ///
     /// - Returns: The owner ID of that process.
     @discardableResult
-    public func occupy(_ key: some Redlock.ResourceConvertible, for time: Duration) -> String {
+    public func holdAsAnotherClient(_ key: some Redlock.ResourceConvertible, for time: Duration) -> String {
         let key = key.lockResource
         let ownerID = InMemoryNodes.newOwnerID()
-        nodes.change(index) { node, now in node.occupy(key.bytes, ownerID: ownerID, for: time, at: now) }
+        nodes.change(index) { node, now in node.holdAsAnotherClient(key.bytes, ownerID: ownerID, for: time, at: now) }
         return ownerID.description
     }
 }
@@ -227,7 +227,7 @@ extension InMemoryNodes.Node {
         removeIfUnused(resource, key: key)
     }
 
-    fileprivate mutating func occupy(
+    fileprivate mutating func holdAsAnotherClient(
         _ key: [UInt8], ownerID: OwnerID, for time: Duration, at now: InMemoryNodes.Moment
     ) {
         let milliseconds = Nanoseconds(time.limitedNanoseconds).millisecondsRoundedUp
@@ -330,7 +330,7 @@ public struct InMemoryNode: Sendable {
     }
 
     /// Deletes all keys, as `FLUSHALL` does.
-    public func forget() {
+    public func deleteAllKeys() {
         nodes.change(index) { node, _ in node.forgetAll() }
     }
 

@@ -105,7 +105,7 @@ extension Driver {
         case .stalled(let node):
             event = about(.nodeStalled, node: node)
         case .answersAgain(let node):
-            event = about(.nodeAnswers, node: node)
+            event = about(.nodeResponsive, node: node)
         case .quarantined(let node, let quarantine):
             event = about(.nodeQuarantined, node: node)
             event?.remaining = until(quarantine.until)

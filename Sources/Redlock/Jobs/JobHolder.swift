@@ -49,7 +49,7 @@ package struct JobHolder<Held: Lease>: Sendable {
 
     /// Stores and reports the outcome of the attempt, and releases the lock.
     ///
-    /// - Throws: `notRemembered` if no quorum has stored a success; `lost` if it is stored, but the lock had
+    /// - Throws: `notRecorded` if no quorum has stored a success; `lost` if it is stored, but the lock had
     ///   been lost, so that another holder may have worked beside this one.
     package consuming func finish(_ outcome: RunAttempt.Outcome) async throws(RedlockError) {
         let attempt = machine.finish(outcome, at: clock.wallMilliseconds)
@@ -58,7 +58,7 @@ package struct JobHolder<Held: Lease>: Sendable {
         if outcome == .succeeded, let votes {
             let message =
                 "the run has succeeded, but too few nodes have recorded that: another process may run it again"
-            failure = error(.notRemembered, message: message, votes: votes)
+            failure = error(.notRecorded, message: message, votes: votes)
         }
         report(attempt, error: failure)
         await lease.release()

@@ -30,7 +30,7 @@ extension Redlock {
     ///   - body: The work. It must respond to cancellation. The first 200 bytes of the description of its error are stored on the nodes.
     /// - Returns: The value that `body` returned; nil if the run had succeeded before, or is skipped because it is too late for it.
     /// - Throws: The same as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``; `CancellationError` if `body` returned after its caller was
-    ///   cancelled; or ``RedlockError`` with the code `timeLimitExceeded`, `attemptsExhausted`, or `notRemembered` if no quorum has stored the success.
+    ///   cancelled; or ``RedlockError`` with the code `timeLimitExceeded`, `attemptsExhausted`, or `notRecorded` if no quorum has stored the success.
     ///   Storing is retried until the lease is lost or the caller is cancelled, and for at least one TTL.
     @discardableResult
     public func once<Held, Value>(

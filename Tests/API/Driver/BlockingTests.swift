@@ -87,7 +87,7 @@ struct BlockingTests {
             holders.append(holder)
         }
         for lease in leases.withLock({ $0 }) {
-            nodes.takeAway(lease.resource)
+            nodes.deleteKey(lease.resource)
             await #expect(throws: RedlockError.self) { try await lease.extend() }
         }
         await onOwnThread { meeting.wait(for: count) }
@@ -102,7 +102,7 @@ struct BlockingTests {
     func handlerAroundWait() async throws {
         let redlock = try Redlock(nodes: nodes)
         let healthy = try await redlock.acquire("healthy", ttl: .seconds(60), waitingUpTo: .zero, autoRenew: false)
-        nodes.occupy("busy", for: .seconds(60))
+        nodes.holdAsAnotherClient("busy", for: .seconds(60))
         let holder = Task {
             try await redlock.withLock("r", ttl: .seconds(60), waitingUpTo: .zero) { lease in
                 leases.withLock { $0.append(lease) }
@@ -115,7 +115,7 @@ struct BlockingTests {
             }
         }
         await nodes.wait { $0.waiters(for: "busy") == 1 }
-        nodes.takeAway("r")
+        nodes.deleteKey("r")
         _ = try? await leases.withLock { $0[0] }.extend()
         await onOwnThread { meeting.wait(for: 1) }
         try await healthy.extend()
@@ -163,7 +163,7 @@ struct BlockingTests {
         let waiter = immediateTask { await lease.waitForLoss() }
         redlock.observe { if $0.kind == .lost, $0.resource == "first" { meeting.wait(for: 1) } }
         _ = await redlock.health
-        nodes.takeAway("first")
+        nodes.deleteKey("first")
         // This task's thread may take the turn that blocks.
         try startThread { _ = immediateTask { try await first.extend() } }
         try await eventually("the lease is not valid") { !lease.isValid }

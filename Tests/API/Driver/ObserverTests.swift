@@ -128,14 +128,14 @@ struct ObserverTests {
             if let code = event.code { events.withLock { $0.append("\(event.kind.rawValue) \(code.rawValue)") } }
         }
         try await Redlock.withClient(nodes: nodes, configuration: configuration) { redlock in
-            nodes.occupy("taken", for: .seconds(60))
+            nodes.holdAsAnotherClient("taken", for: .seconds(60))
             _ = try await redlock.tryAcquire("taken", ttl: .seconds(10), autoRenew: false)
             let lease = try await redlock.acquire("r", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
             nodes[0].refuse(with: "MISCONF")
             _ = try? await lease.extend()
             _ = try? await redlock.tryAcquire("other", ttl: .seconds(10), autoRenew: false)
             nodes[0].accept()
-            nodes.takeAway("r")
+            nodes.deleteKey("r")
             _ = try? await lease.extend()
             await lease.release()
         }

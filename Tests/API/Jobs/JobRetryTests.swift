@@ -32,8 +32,8 @@ struct JobRetryTests {
         let isFirst = Locked(true)
         let instance = try start { run in
             guard isFirst.withLock({ exchange(&$0, with: false) }) else { return }
-            nodes.takeAway("job")
-            nodes.occupy("job", for: .seconds(40))
+            nodes.deleteKey("job")
+            nodes.holdAsAnotherClient("job", for: .seconds(40))
             try await run.work(for: .seconds(1_000))
         }
         await clock.advance(by: .seconds(180))

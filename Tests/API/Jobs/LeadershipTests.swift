@@ -131,7 +131,7 @@ struct LeadershipTests {
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.lead("scheduler", pause: .zero) { term in
                 guard term.number == 1 else { throw LedAgain() }
-                try await redlock.withLock("other", waitingUpTo: .zero) { _ in nodes.takeAway("other") }
+                try await redlock.withLock("other", waitingUpTo: .zero) { _ in nodes.deleteKey("other") }
             }
         }
         #expect(error?.code == .lost && error?.resource == "other")

@@ -22,7 +22,7 @@ struct OnceTests {
     func failure(losesKey: Bool) async {
         await #expect(throws: Broken.self) {
             try await redlock.once("job", run: run) { _ in
-                if losesKey { nodes.takeAway("job") } else { nodes[0].refuse(with: "OOM") }
+                if losesKey { nodes.deleteKey("job") } else { nodes[0].refuse(with: "OOM") }
                 throw Broken()
             }
         }
@@ -31,7 +31,7 @@ struct OnceTests {
     @Test("A lost lock is reported, although the success is stored")
     func lostBeforeSuccess() async throws {
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.once("job", run: run) { _ in nodes.takeAway("job") }
+            try await redlock.once("job", run: run) { _ in nodes.deleteKey("job") }
         }
         #expect(error?.code == .lost)
         #expect(try await redlock.once("job", run: run) { _ in true } == nil)

@@ -162,14 +162,14 @@ struct ScheduledJobTests {
     }
 
     @Test("a job retries storing its success for at least one TTL, and reports if that fails", arguments: [29, 31])
-    func notRemembered(outage: Int) async throws {
+    func notRecorded(outage: Int) async throws {
         let instance = try start { _ in for node in nodes.prefix(2) { node.refuse(with: "BUSY") } }
         await clock.advance(by: .seconds(60 + outage))
         for node in nodes { node.accept() }
         await clock.advance(by: .seconds(1))
         let event = events.withLock { $0.last }
         #expect(event?.kind == .runSucceeded)
-        #expect(event?.code == (outage < 30 ? nil : .notRemembered))
+        #expect(event?.code == (outage < 30 ? nil : .notRecorded))
         await instance.stop()
     }
 

@@ -93,7 +93,7 @@ struct ErrorTests {
     @Test("an error can be caught by its code, and a negative wait is no wait")
     func catching() async throws {
         let nodes = InMemoryNodes(1, clock: ManualClock())
-        nodes.occupy("taken", for: .seconds(60))
+        nodes.holdAsAnotherClient("taken", for: .seconds(60))
         try await Redlock.withClient(nodes: nodes) { redlock in
             do {
                 try await redlock.withLock("taken", waitingUpTo: .seconds(-5)) { _ in }

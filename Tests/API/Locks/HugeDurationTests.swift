@@ -31,7 +31,7 @@ struct HugeDurationTests {
             nodes[0].setClock(ahead: huge)
         }
         nodes[0].delay(by: huge)
-        nodes.occupy("a", for: huge)
+        nodes.holdAsAnotherClient("a", for: huge)
         #expect(nodes.isHeld("a"))
     }
 }

@@ -174,10 +174,10 @@ struct InMemoryTests {
     @Test("one node can be occupied, and freed, without the others")
     func oneNode() async throws {
         let nodes = InMemoryNodes(3)
-        let token = nodes[0].occupy("a", for: .seconds(60))
+        let token = nodes[0].holdAsAnotherClient("a", for: .seconds(60))
         #expect(nodes.keys(of: "a").map { $0?.ownerID } == [token, nil, nil])
-        nodes.occupy("a", for: .seconds(60))
-        nodes[2].takeAway("a")
+        nodes.holdAsAnotherClient("a", for: .seconds(60))
+        nodes[2].deleteKey("a")
         #expect(nodes.keys(of: "a").map { $0 == nil } == [false, false, true])
         #expect(nodes.holder(of: "a") == nil)
     }
@@ -185,13 +185,13 @@ struct InMemoryTests {
     @Test("in-memory nodes report another client's keys, and a node that forgets loses its key")
     func keys() async throws {
         let nodes = InMemoryNodes(3)
-        nodes.occupy("a", for: .seconds(60))
+        nodes.holdAsAnotherClient("a", for: .seconds(60))
         #expect(nodes.keys(of: "a").allSatisfy { $0.map { $0.remaining > .seconds(50) } ?? false })
         #expect(nodes.holder(of: "a") == nodes.keys(of: "a")[0]?.ownerID)
-        nodes[0].forget()
+        nodes[0].deleteAllKeys()
         #expect(nodes.keys(of: "a").map { $0 == nil } == [true, false, false])
         #expect(nodes.isHeld("a"))
-        nodes[1].forget()
+        nodes[1].deleteAllKeys()
         #expect(!nodes.isHeld("a") && nodes.hasKey("a"))
     }
 }

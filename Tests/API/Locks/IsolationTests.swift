@@ -59,7 +59,7 @@ struct IsolationTests {
             let worker = Worker(redlock)
             let work = Task { try await worker.hang() }
             while await worker.count == 0 { await Task.yield() }
-            nodes.takeAway("job")
+            nodes.deleteKey("job")
             await clock.advance(by: .seconds(6))
             let error = await #expect(throws: RedlockError.self) { try await work.value }
             #expect(error?.code == .lost)

@@ -31,7 +31,7 @@ struct LeaseTests {
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.withLock("r", waitingUpTo: .zero) { _ in
                 await nodes.wait { !$0.keys(of: "r").contains(nil) }
-                nodes.takeAway("r")
+                nodes.deleteKey("r")
             }
         }
         #expect(error?.code == .lost)
@@ -41,7 +41,7 @@ struct LeaseTests {
     func goneAtRelease(from count: Int) async throws {
         let lease = try await redlock.acquire("r", waitingUpTo: .zero)
         await nodes.wait { !$0.keys(of: "r").contains(nil) }
-        for node in nodes.prefix(count) { node.takeAway("r") }
+        for node in nodes.prefix(count) { node.deleteKey("r") }
         #expect(await lease.release() == (count < 2))
         #expect(await lease.release() == (count < 2))
         #expect(lease.loss?.code == (count < 2 ? nil : .lost) && !lease.isValid && lease.remaining == .zero)
@@ -50,7 +50,7 @@ struct LeaseTests {
     @Test("no time remains after a loss, and the release says that the lock was lost")
     func lost() async throws {
         let lease = try await redlock.acquire("r", waitingUpTo: .zero)
-        nodes.takeAway("r")
+        nodes.deleteKey("r")
         await clock.advance(by: .seconds(6))
         #expect(await lease.waitForLoss()?.code == .lost)
         #expect(lease.remaining == .zero && !lease.isValid)
@@ -62,7 +62,7 @@ struct LeaseTests {
         let events = redlock.events()
         let lease = try await redlock.acquire("r", waitingUpTo: .zero)
         await nodes.wait { !$0.keys(of: "r").contains(nil) }
-        if byClock { nodes[0].setClock(ahead: .milliseconds(500)) } else { nodes[0].takeAway("r") }
+        if byClock { nodes[0].setClock(ahead: .milliseconds(500)) } else { nodes[0].deleteKey("r") }
         await clock.advance(by: .seconds(9))
         let event = await events.first { $0.kind == .nodeExpiresEarly }
         #expect(event?.node == nodes[0].name)

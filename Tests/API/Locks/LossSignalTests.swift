@@ -18,7 +18,7 @@ struct LossSignalTests {
         for _ in 0..<Self.rounds {
             await #expect(throws: RedlockError.self) {
                 try await redlock.withLock("job", waitingUpTo: .zero) { _ in
-                    nodes.takeAway("job")
+                    nodes.deleteKey("job")
                     await clock.advance(by: .seconds(6))
                     #expect(Task.isCancelled)
                 }
@@ -47,7 +47,7 @@ struct LossSignalTests {
         let redlock = try Redlock(nodes: nodes)
         await #expect(throws: RedlockError.self) {
             try await redlock.withLock("job", waitingUpTo: .zero) { lease in
-                nodes.takeAway("job")
+                nodes.deleteKey("job")
                 let waiter = immediateTask { await lease.waitForLoss() }
                 await withTaskCancellationHandler {
                     await clock.advance(by: .seconds(10))

@@ -63,7 +63,7 @@ struct NestingTests {
         let redlock = try Redlock(nodes: nodes)
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.withLock("a", ttl: .seconds(10), waitingUpTo: .zero) { lease -> Void in
-                nodes.takeAway("a")
+                nodes.deleteKey("a")
                 _ = try? await lease.extend()
                 try await redlock.withLock("a", ttl: .seconds(10), waitingUpTo: .zero, reentrant: true) { _ -> Void in
                     Issue.record("the body ran under a lost lease")
@@ -132,7 +132,7 @@ struct NestingTests {
     @Test("withLockIfAvailable rethrows the refusal of another lock inside its body")
     func refusalInBody() async throws {
         let nodes = InMemoryNodes(1, clock: ManualClock())
-        nodes.occupy("taken", for: .seconds(60))
+        nodes.holdAsAnotherClient("taken", for: .seconds(60))
         try await Redlock.withClient(nodes: nodes) { redlock in
             let skipped = try await redlock.withLockIfAvailable("taken") { _ in 1 }
             #expect(skipped == nil)

@@ -80,13 +80,13 @@ struct ResourceTests {
         let nodes = InMemoryNodes(3, clock: ManualClock())
         let redlock = try Redlock(nodes: nodes)
         let name: String = "a"
-        nodes[0].occupy(name, for: .seconds(60))
+        nodes[0].holdAsAnotherClient(name, for: .seconds(60))
         #expect(nodes.hasKey(name) && !nodes.isHeld(name))
-        nodes[0].takeAway(name)
-        let token = nodes.occupy(name, for: .seconds(60))
+        nodes[0].deleteKey(name)
+        let token = nodes.holdAsAnotherClient(name, for: .seconds(60))
         #expect(nodes.holder(of: name) == token && nodes.waiters(for: name) == 0)
         #expect(try await redlock.status(of: name).state == .held)
-        nodes.takeAway(name)
+        nodes.deleteKey(name)
         #expect(nodes.keys(of: name) == [nil, nil, nil])
     }
 }

@@ -40,7 +40,7 @@ struct ServiceTests {
 
     @Test("the shutdown signal ends a wait for a lock, even in a nested withWaitsEnding")
     func endsWait() async throws {
-        nodes.occupy("r", for: .seconds(60))
+        nodes.holdAsAnotherClient("r", for: .seconds(60))
         let call = Task {
             try await redlock.withWaitsEnding(when: signal.wait) {
                 try await redlock.withWaitsEnding(when: Signal().wait) {
@@ -129,7 +129,7 @@ struct ServiceTests {
 
     @Test("a leader that stands by logs nothing above the debug level, and an outage is a warning")
     func severity() async throws {
-        nodes.occupy("r", for: .seconds(3_600))
+        nodes.holdAsAnotherClient("r", for: .seconds(3_600))
         let events = redlock.events()
         let standby = immediateTask { try await redlock.lead("r") { _ in } }
         await clock.advance(by: .seconds(30))

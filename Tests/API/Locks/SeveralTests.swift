@@ -88,7 +88,7 @@ struct SeveralTests {
         let redlock = try Redlock(nodes: nodes)
         let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
         await nodes.wait { $0.keys(of: "b").allSatisfy { $0 != nil } }
-        nodes.takeAway("b")
+        nodes.deleteKey("b")
         let error = await #expect(throws: RedlockError.self) { try await lease.extend() }
         #expect(error?.code == .lost)
         await lease.release()

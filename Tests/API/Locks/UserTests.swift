@@ -37,7 +37,7 @@ struct UnitTests {
     @Test("an invoice that another process works on is left alone")
     func contention() async throws {
         let nodes = InMemoryNodes(5)
-        nodes.occupy("invoice:42", for: .seconds(60))
+        nodes.holdAsAnotherClient("invoice:42", for: .seconds(60))
         let payments = Payments(redlock: try Redlock(nodes: nodes))
         #expect(try await payments.pay("42") == false)
         #expect(try await payments.pay("43") == true)
@@ -86,7 +86,7 @@ struct UnitTests {
         let nodes = InMemoryNodes(5, clock: clock)
         let redlock = try Redlock(nodes: nodes)
         let lease = try await redlock.acquire("job", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: true)
-        nodes.takeAway("job")
+        nodes.deleteKey("job")
         await clock.advance(by: .seconds(6))
         #expect(lease.loss?.code == .lost)
         await lease.release()
@@ -112,7 +112,7 @@ struct UnitTests {
     @Test("a caller that is cancelled while it waits throws, and leaves no key behind")
     func cancellation() async throws {
         let nodes = InMemoryNodes(5)
-        nodes.occupy("job", for: .seconds(60))
+        nodes.holdAsAnotherClient("job", for: .seconds(60))
         let redlock = try Redlock(nodes: nodes)
         let task = Task {
             try await redlock.withLock("job", ttl: .seconds(10), waitingUpTo: .seconds(60)) { _ in }
@@ -120,7 +120,7 @@ struct UnitTests {
         await nodes.wait { $0.waiters(for: "job") > 0 }
         task.cancel()
         await #expect(throws: CancellationError.self) { try await task.value }
-        nodes.takeAway("job")
+        nodes.deleteKey("job")
         await redlock.shutdown()
         #expect(!nodes.hasKey("job"))
     }

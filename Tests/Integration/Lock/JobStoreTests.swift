@@ -22,7 +22,7 @@ struct JobStoreTests {
         try await eventually("the write is refused") { cluster.nodes[0].text("INFO", "errorstats").contains("OOM") }
         job.cancel()
         let error = await #expect(throws: RedlockError.self) { try await job.value }
-        #expect(error?.code == .notRemembered)
+        #expect(error?.code == .notRecorded)
         await redlock.shutdown()
     }
 
@@ -42,7 +42,7 @@ struct JobStoreTests {
         let lease = try #require(held.withLock { $0 })
         if isReleased {
             await lease.release()
-            #expect(await #expect(throws: RedlockError.self) { try await call.value }?.code == .notRemembered)
+            #expect(await #expect(throws: RedlockError.self) { try await call.value }?.code == .notRecorded)
         } else {
             async let shutdown: Void = redlock.shutdown()
             await lease.waitForLoss()

@@ -187,7 +187,7 @@ struct TestNodes: Sendable, RandomAccessCollection {
     func occupy(_ key: String, for time: Duration) -> String {
         switch kind {
         case .redis, .servers: map { $0.occupy(key, for: time) }[0]
-        case .memory(let nodes, _): nodes.occupy(Resource(key), for: time)
+        case .memory(let nodes, _): nodes.holdAsAnotherClient(Resource(key), for: time)
         }
     }
 
@@ -368,9 +368,9 @@ private struct MemoryNode: TestNode {
 
     func value(of key: String) -> String? { self.key(key)?.ownerID }
     func lifetime(of key: String) -> Duration { self.key(key)?.remaining ?? .zero }
-    func occupy(_ key: String, for time: Duration) -> String { node.occupy(Resource(key), for: time) }
-    func delete(_ key: String) { node.takeAway(Resource(key)) }
-    func deleteAll() { node.forget() }
+    func occupy(_ key: String, for time: Duration) -> String { node.holdAsAnotherClient(Resource(key), for: time) }
+    func delete(_ key: String) { node.deleteKey(Resource(key)) }
+    func deleteAll() { node.deleteAllKeys() }
 
     func fencingCounter(of key: String) -> Int64? { node.fencingCounter(of: Resource(key)) }
     func setFencingNumber(of key: String, to number: Int64) { node.setFencingNumber(of: Resource(key), to: number) }
