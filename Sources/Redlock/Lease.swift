@@ -123,7 +123,7 @@ extension Redlock.Lease {
         await Suspension.wait { if !state.awaitCheck($0) { $0.resumeHere() } }
     }
 
-    private var isOver: Bool { driver.clock.now() >= state.validUntil }
+    var isOver: Bool { driver.clock.now() >= state.validUntil }
 
     /// Waits until the lease is lost, and returns the reason. Returns nil if the lease is released, or the waiting
     /// task is cancelled, before that.

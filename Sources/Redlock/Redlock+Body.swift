@@ -8,7 +8,7 @@ extension Redlock {
     /// Runs `body` under the lease, and releases it.
     ///
     /// - Returns: Nil if the lease was over before `body` began: it did not run, and the lease is not released.
-    /// - Throws: The loss of the lease, or else the error of `body`.
+    /// - Throws: The loss of the lease, or else the error of `body`. During a shutdown, `shutDown` replaces that error.
     func run<Held, Value>(
         _ body: (Held) async throws -> Value, under lease: Held, kind: LockKind<Held>,
         isolation: isolated (any Actor)?
@@ -20,7 +20,7 @@ extension Redlock {
         }
         guard let result else { return nil }
         try await lease.releaseAfterWork()
-        return try result.get()
+        return try result.mapError { lease.loss ?? $0 }.get()
     }
 
     /// Runs `body` in a task of its own, which is cancelled if the lease is lost or the caller is cancelled.
@@ -67,11 +67,13 @@ extension Redlock.Lease {
         driver.post(.beginWork(lock))
     }
 
-    /// Releases the lock, and throws the loss of the lease if there was one.
+    /// Releases the lock, and throws the loss of the lease if there was one. A shutdown is no loss if the work ended under a valid lock.
     package func releaseAfterWork() async throws(RedlockError) {
         let lapse = await lossOrLapse()
+        let hadExpired = isOver
         await sendRelease()
-        if let loss = lapse ?? loss { throw loss }
+        // The release may find the lock gone, and that loss replaces a shutdown.
+        if let loss = loss ?? lapse, loss.code != .shutDown || hadExpired { throw loss }
     }
 
     /// Whether the release has failed to leave the rest of the minimum hold on a quorum.

@@ -161,6 +161,7 @@ extension Redlock {
     ///
     /// If the lease cannot be kept, `body` is cancelled before the validity ends, ``Configuration/lossMargin`` ahead. So `body` must respond to
     /// cancellation. The function then throws `lost`, whatever `body` returned or threw. It does so too if the release finds the lock gone.
+    /// ``shutdown()`` also cancels `body`. If `body` still returns under a valid lock, the function returns its value; if it throws, the function throws `shutDown`.
     ///
     /// A stall, a reconnect and a quarantine do not count towards `wait`, and cancellation ends them. On Redis by default, the answer comes at most
     /// 11 s after `wait`: 5 s for nodes that are away, the ``Configuration/quarantine``, and one last attempt of 3 s. Once an outage has lasted
@@ -341,8 +342,9 @@ extension Redlock {
 
     /// Shuts down: waiting callers are refused, holders are told to stop, and the connections are closed. It sends no event `lost`.
     ///
-    /// The bodies of locks, jobs and leaders are cancelled, and their calls throw `shutDown`. Their locks are renewed until they have
-    /// stopped, however long that takes. A lease from ``acquire(_:_:ttl:waitingUpTo:autoRenew:)`` is not renewed any more: release it,
+    /// The bodies of locks, jobs and leaders are cancelled, and their locks are renewed until they have stopped, however long that takes.
+    /// If the body of `withLock` still returns under a valid lock, the call returns its value. The other calls throw `shutDown`.
+    /// A lease from ``acquire(_:_:ttl:waitingUpTo:autoRenew:)`` is not renewed any more: release it,
     /// or the function waits until it expires.
     ///
     /// The function returns when all leases have ended, and the nodes have confirmed the releases or 3 s have passed. A release that

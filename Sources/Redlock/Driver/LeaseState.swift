@@ -151,8 +151,14 @@ extension LeaseState {
     }
 
     /// Cancels the holder's body as for a loss, although the lease is still renewed. An earlier loss keeps its reason.
+    /// A check of the lease continues, because its result decides whether the work was protected.
     func stepDown(_ reason: RedlockError) {
-        if withLock({ $0.loss == nil }) { recordLoss(reason) }
+        let handlers = withLock { state in
+            let watchers = state.watchers()
+            watchers.loss = watchers.loss ?? reason
+            return state.takeLossHandlers()
+        }
+        for handler in handlers { handler(reason) }
     }
 
     func recordLoss(_ loss: RedlockError) {

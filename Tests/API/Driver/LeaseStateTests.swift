@@ -34,4 +34,11 @@ struct LeaseStateTests {
         _ = state.recordRelease()
         #expect(called.withLock { $0 } == Array(0..<50))
     }
+
+    @Test("A shutdown does not end the check of a lease that may have expired")
+    func stepDownDuringCheck() {
+        state.recordClockGain(until: .distantFuture, at: .distantFuture)
+        state.stepDown(RedlockError(.shutDown, "shut down"))
+        #expect(state.withLock { $0.needsCheck })
+    }
 }

@@ -89,11 +89,36 @@ struct ServiceTests {
                 await redlock.shutdown()
                 await clock.advance(by: .seconds(100))
                 #expect(Task.isCancelled && nodes.isHeld("a") && !nodes.isHeld("by hand"))
+                try Task.checkCancellation()
             }
         }
         await redlock.shutdown()
         #expect(error?.code == .shutDown && lease.loss?.code == .shutDown && !nodes.isHeld("a"))
         for await event in events { #expect(event.kind != .lost) }
+    }
+
+    @Test("withLock returns the value of a body that finishes during a shutdown")
+    func finishedWork() async throws {
+        let value = try await redlock.withLock("a", waitingUpTo: .zero) { lease in
+            await redlock.shutdown()
+            await clock.advance(by: .seconds(100))
+            #expect(lease.loss?.code == .shutDown)
+            return "charged"
+        }
+        #expect(value == "charged" && !nodes.isHeld("a"))
+    }
+
+    @Test("a shutdown does not hide a loss that the release or a renewal finds", arguments: [0, 100])
+    func lossDuringShutdown(seconds: Int) async throws {
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.withLock("a", waitingUpTo: .zero) { _ in
+                await redlock.shutdown()
+                await clock.advance(by: .seconds(1))
+                nodes.deleteKey("a")
+                await clock.advance(by: .seconds(seconds))
+            }
+        }
+        #expect(error?.code == .lost)
     }
 
     @Test("withWaitsEnding rethrows a cancellation that the shutdown signal did not cause")
