@@ -46,14 +46,14 @@ struct OnceOptions: Sendable {
     init?(_ arguments: Arguments) throws(UsageError) {
         try Self.checkCombinations(arguments)
         guard let name = Self.names.first(where: arguments.has), let text = arguments.value(name) else { return nil }
-        let schedule: Schedule? =
-            switch name {
-            case "once": nil
-            case "every": try Self.schedule(every: text)
-            default: .cron(text, timeZone: arguments.value("time-zone"))
-            }
+        let interval = name == "every" ? try Self.interval(text) : nil
         do throws(RedlockError) {
-            timetable = try schedule.map(Timetable.init)
+            if let interval {
+                timetable = try Schedule.every(interval.period, offset: interval.offset).timetable
+            } else {
+                timetable =
+                    name == "once" ? nil : try Schedule.cron(text, timeZone: arguments.value("time-zone")).timetable
+            }
             run = try timetable?.run(startedAt: WallClock.microseconds / 1_000) ?? ScheduledRun(text)
         } catch {
             throw UsageError("--\(name): \(error.message)")
@@ -114,13 +114,13 @@ struct OnceOptions: Sendable {
         }
     }
 
-    private static func schedule(every text: String) throws(UsageError) -> Schedule {
+    private static func interval(_ text: String) throws(UsageError) -> (period: Duration, offset: Duration) {
         let parts = text.split(separator: "+", maxSplits: 1, omittingEmptySubsequences: false)
         let times = parts.compactMap { Duration(argument: String($0)) }
         guard times.count == parts.count else {
             throw UsageError(
                 "--every '\(text.withoutCredentials)' is not a period; write 15m, or 1d+3h for every day at 03:00 UTC")
         }
-        return .every(times[0], offset: times.count > 1 ? times[1] : .zero)
+        return (times[0], times.count > 1 ? times[1] : .zero)
     }
 }

@@ -21,7 +21,7 @@ public func fuzz(_ start: UnsafePointer<UInt8>, _ count: Int) -> CInt {
     case "d": examine(replies(in: text))
     case "w": readWire(bytes)
     case "j": _ = try? JSON(parsing: bytes)
-    case "s": _ = try? Timetable(.cron(text, timeZone: "UTC")).run(startedAt: 1_796_094_000_000)
+    case "s": _ = try? Schedule.cron(text, timeZone: "UTC").timetable.run(startedAt: 1_796_094_000_000)
     default: readArguments(text)
     }
     return 0

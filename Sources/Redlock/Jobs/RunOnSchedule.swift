@@ -37,7 +37,7 @@ extension Redlock {
         ttl: Duration = Redlock.defaultTTL, policy: JobPolicy = JobPolicy(),
         isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<Held>) async throws -> Void
     ) async throws {
-        let timetable = try Timetable(schedule)
+        let timetable = schedule.timetable
         let start = driver.clock.wallMilliseconds
         var request = try JobRequest(
             resource.lockResource, run: timetable.run(at: start), of: timetable, ttl: ttl,

@@ -1,22 +1,18 @@
 internal import RedlockIO
 
 extension Redlock {
-    /// When a job is due. An invalid schedule is an error of the call that uses it.
-    public struct Schedule: Hashable, Sendable {
-        enum Form: Hashable {
-            case every(Duration, offset: Duration)
-            case cron(String, timeZone: String?)
-        }
-
-        let form: Form
+    /// When a job is due.
+    public struct Schedule: Sendable {
+        package let timetable: Timetable
 
         /// Due at each multiple of the period since 1970 (UTC), plus the offset.
         ///
         /// - Parameters:
         ///   - period: 1 s to 366 days.
         ///   - offset: From zero, the default, to less than the period.
-        public static func every(_ period: Duration, offset: Duration = .zero) -> Schedule {
-            Schedule(form: .every(period, offset: offset))
+        /// - Throws: ``RedlockError`` with the code `invalidArgument` if the period or the offset is out of its range.
+        public static func every(_ period: Duration, offset: Duration = .zero) throws(RedlockError) -> Schedule {
+            Schedule(timetable: try Timetable(every: period, offset: offset))
         }
 
         /// Due by an expression of crontab(5) or of a Kubernetes CronJob: `0 3 * * *`, `0/5 * ? * MON-FRI`, `@daily`, `@every 1h30m`.
@@ -28,17 +24,18 @@ extension Redlock {
         ///   - expression: It may begin with `CRON_TZ=ZONE` or `TZ=ZONE`, in the place of `timeZone`.
         ///   - timeZone: A name such as `Europe/Berlin`, which needs the package tzdata, or `UTC`. By default it is the variable `CRON_TZ`, or else
         ///     `TZ`, or else the machine's zone. It must be the same in all processes.
-        public static func cron(_ expression: String, timeZone: String? = nil) -> Schedule {
-            Schedule(form: .cron(expression, timeZone: timeZone))
+        /// - Throws: ``RedlockError`` with the code `invalidArgument` if the expression is invalid or never due, or its time zone is unknown.
+        public static func cron(_ expression: String, timeZone: String? = nil) throws(RedlockError) -> Schedule {
+            Schedule(timetable: try Timetable(cron: expression, timeZone: timeZone))
         }
 
         /// The run that is due now. A process that starts late gets the run that it missed. A run counts as due
         /// 10 s early, or a tenth of the period if that is less, because this clock may be behind the one that starts the job.
         ///
         /// - Parameter client: The client whose clock to use, so that a test can set the time. Default: the machine's clock.
-        /// - Throws: ``RedlockError`` with the code `invalidArgument` if the schedule is invalid or never due, or its time zone is unknown.
+        /// - Throws: ``RedlockError`` with the code `invalidArgument` if the clock is not set, and shows the year 1970.
         public func dueRun(on client: Redlock? = nil) throws(RedlockError) -> ScheduledRun {
-            try Timetable(self).run(startedAt: client?.driver.clock.wallMilliseconds ?? WallClock.microseconds / 1_000)
+            try timetable.run(startedAt: client?.driver.clock.wallMilliseconds ?? WallClock.microseconds / 1_000)
         }
     }
 }

@@ -1,22 +1,17 @@
 internal import RedlockJobs
 internal import RedlockPlatform
 
-/// A ``Schedule`` that has been checked, with its time zone loaded. Times are in milliseconds, and instants count from 1970.
+/// The due times of a ``Schedule``, with its time zone loaded. Times are in milliseconds, and instants count from 1970.
 package enum Timetable: Sendable {
     case every(Int64, offset: Int64)
     case cron(CronSchedule, TimeZoneRules)
 
     private static let periods = Duration.seconds(1) ... .seconds(366 * 86_400)
+    /// A time in 2027, around which a valid expression has due times. It is fixed, so that validity does not depend on the clock.
+    private static let sampleTime: Int64 = 1_800_000_000_000
 
     /// - Throws: ``RedlockError`` with the code `invalidArgument`, here and below.
-    package init(_ schedule: Schedule) throws(RedlockError) {
-        switch schedule.form {
-        case .every(let period, let offset): try self.init(every: period, offset: offset)
-        case .cron(let expression, let timeZone): try self.init(cron: expression, timeZone: timeZone)
-        }
-    }
-
-    private init(every period: Duration, offset: Duration) throws(RedlockError) {
+    init(every period: Duration, offset: Duration) throws(RedlockError) {
         guard Self.periods.contains(period) else {
             throw RedlockError(.invalidArgument, "the period is \(period); it must be from 1 second to 366 days")
         }
@@ -27,7 +22,7 @@ package enum Timetable: Sendable {
         self = .every(period.millisecondsRoundedUp, offset: offset.millisecondsRoundedUp)
     }
 
-    private init(cron expression: String, timeZone: String?) throws(RedlockError) {
+    init(cron expression: String, timeZone: String?) throws(RedlockError) {
         var words = expression.split(whereSeparator: \.isWhitespace)
         var zone = timeZone
         if let first = words.first, first.hasPrefix("CRON_TZ=") || first.hasPrefix("TZ=") {
@@ -40,6 +35,7 @@ package enum Timetable: Sendable {
             try self.init(every: Self.period(words.dropFirst().joined()), offset: .zero)
         } else {
             self = .cron(try CronSchedule(words.joined(separator: " ")), try TimeZoneRules(named: zone))
+            _ = try times(at: Self.sampleTime)
         }
     }
 

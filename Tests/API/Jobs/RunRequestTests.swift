@@ -47,7 +47,7 @@ struct RunRequestTests {
     @Test("A process that starts a little early keeps the run that is about to be due")
     func earlyStart() throws {
         let due: Int64 = 1_800_000_000_000
-        let timetable = try Timetable(.every(.seconds(60)))
+        let timetable = try Schedule.every(.seconds(60)).timetable
         var request = try JobRequest(
             "job", run: timetable.run(startedAt: due - 1_000), of: timetable, ttl: .seconds(30), memory: .seconds(1),
             policy: JobPolicy(), configuration: Redlock.Configuration())

@@ -9,11 +9,12 @@ struct ScheduledRunTests {
     private static let three: Int64 = 1_796_094_000
 
     private func slot(after seconds: Int64, every period: Int, offset: Int = 0) throws -> ScheduledRun {
-        try Timetable(.every(.seconds(period), offset: .seconds(offset))).run(startedAt: (Self.three + seconds) * 1_000)
+        try Schedule.every(.seconds(period), offset: .seconds(offset)).timetable.run(
+            startedAt: (Self.three + seconds) * 1_000)
     }
 
     private func slot(_ schedule: String, after seconds: Int64 = 0, in zone: String? = "UTC") throws -> ScheduledRun {
-        try Timetable(.cron(schedule, timeZone: zone)).run(startedAt: (Self.three + seconds) * 1_000)
+        try Schedule.cron(schedule, timeZone: zone).timetable.run(startedAt: (Self.three + seconds) * 1_000)
     }
 
     @Test("the current run is that of the last due time, until 10 s before the next due time")
@@ -65,21 +66,25 @@ struct ScheduledRunTests {
         }
     }
 
-    @Test("the error for an invalid schedule says which values are allowed")
+    @Test("an invalid schedule throws where it is constructed, and says which values are allowed")
     func invalid() {
-        func check(_ words: String, _ body: () throws -> ScheduledRun) {
+        func check(_ words: String, _ body: () throws -> any Sendable) {
             #expect(#expect(throws: RedlockError.self, performing: body)?.message.contains(words) == true, "\(words)")
         }
         for minute in ["60", "-1", "5-1", "*/0", ",", "x", "*/", "1-2-3"] {
-            check("minute of the schedule must be from 0 to 59") { try slot("\(minute) 3 * * *") }
+            check("minute of the schedule must be from 0 to 59") { try Schedule.cron("\(minute) 3 * * *") }
         }
-        check("five fields, not 6") { try slot("0 0 3 * * *") }
+        check("five fields, not 6") { try Schedule.cron("0 0 3 * * *") }
         check("1970") { try slot(after: -Self.three, every: 60) }
-        check("never due") { try slot("0 3 30 2 *") }
-        for period in [0, -5, 367 * 86_400] { check("from 1 second to 366 days") { try slot(after: 0, every: period) } }
-        for offset in [-1, 60] { check("less than the period") { try slot(after: 0, every: 60, offset: offset) } }
-        for period in ["", "5", "1d"] { check("such as 90s") { try slot("@every \(period)") } }
-        check("given twice") { try slot("TZ=UTC @daily") }
-        check("no time zone 'Mars'") { try slot("@daily", in: "Mars") }
+        check("never due") { try Schedule.cron("0 3 30 2 *") }
+        for period in [0, -5, 367 * 86_400] {
+            check("from 1 second to 366 days") { try Schedule.every(.seconds(period)) }
+        }
+        for offset in [-1, 60] {
+            check("less than the period") { try Schedule.every(.seconds(60), offset: .seconds(offset)) }
+        }
+        for period in ["", "5", "1d"] { check("such as 90s") { try Schedule.cron("@every \(period)") } }
+        check("given twice") { try Schedule.cron("TZ=UTC @daily", timeZone: "UTC") }
+        check("no time zone 'Mars'") { try Schedule.cron("@daily", timeZone: "Mars") }
     }
 }
