@@ -16,8 +16,8 @@ public struct JobStatus: Hashable, Sendable {
         public let isLastAllowed: Bool
         /// How its process names itself (`Redlock.Configuration.holder`); empty if it does not.
         public let holder: String
-        /// When it began, as the time since 1970 by the clock of its process.
-        public let startTime: Duration
+        /// When it began, by the clock of its process.
+        public let startTime: Redlock.Timestamp
         /// How long it took; nil while it runs, and if its process has died.
         public let duration: Duration?
         /// Why it failed; nil if it did not.
@@ -91,7 +91,7 @@ extension JobStatus.Attempt: CustomStringConvertible {
         number = attempt.number
         isLastAllowed = attempt.isLastAllowed
         holder = attempt.holder.name
-        startTime = .milliseconds(attempt.startedAt)
+        startTime = Redlock.Timestamp(millisecondsSince1970: attempt.startedAt)
         duration = attempt.endedAt.map { .milliseconds(max($0 - attempt.startedAt, 0)) }
         if case .failed(let reason, let code) = attempt.outcome {
             failure = reason
@@ -104,8 +104,7 @@ extension JobStatus.Attempt: CustomStringConvertible {
 
     /// One line: `run v42, attempt 1, started 2026-12-01T03:00:02Z by web-3 pid=4711, took 7.2 s: exit code 3`.
     public var description: String {
-        let start = ScheduledRun.name(at: startTime.components.seconds * 1_000)
-        var text = "run \(run.excerpt()), attempt \(number), started \(start)"
+        var text = "run \(run.excerpt()), attempt \(number), started \(startTime)"
         if !holder.isEmpty { text += " by \(holder.excerpt())" }
         if let duration { text += ", took \(LockStatus.seconds(duration))" }
         if let failure { text += ": \(failure.excerpt())" }

@@ -1,6 +1,6 @@
+import Redlock
 import RedlockAdmin
 import RedlockCommandSupport
-import RedlockIO
 
 // The status of a job as text and as JSON. Nil is a name without a record.
 
@@ -50,7 +50,7 @@ extension JobStatus {
 
 extension JobStatus.Attempt {
     /// The time since its end, by this machine's clock.
-    var age: Duration { .microseconds(WallClock.microseconds) - startTime - (duration ?? .zero) }
+    var age: Duration { Redlock.Timestamp.now - startTime - (duration ?? .zero) }
 
     fileprivate var json: JSONObject {
         var object = JSONObject()
@@ -58,7 +58,7 @@ extension JobStatus.Attempt {
         object.add("attempt", value: number)
         object.add("last_allowed", value: isLastAllowed)
         object.add("holder", value: holder)
-        object.add("started_unix", value: Int(startTime.components.seconds))
+        object.add("started_unix", value: Int(startTime.millisecondsSince1970 / 1_000))
         object.add("duration_us", value: duration?.microseconds)
         object.add("reason", value: failure)
         object.add("exit_code", value: exitCode)

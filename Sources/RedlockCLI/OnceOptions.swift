@@ -8,8 +8,8 @@ import RedlockPlatform
 struct OnceOptions: Sendable {
     let run: ScheduledRun
     let timetable: Timetable?
-    /// When this process was started, as the time since 1970.
-    private let startTime = Duration.microseconds(WallClock.microseconds)
+    /// When this process was started.
+    private let startTime = Redlock.Timestamp.now
     /// How long the nodes remember the run; nil for the default.
     let memory: Duration?
     let isRerun: Bool
@@ -93,7 +93,7 @@ struct OnceOptions: Sendable {
     /// Whether a person may have started this process, and expects the command to run. A scheduler's other starts must stay silent,
     /// because cron mails any output.
     func looksManual(after success: RunAttempt) -> Bool {
-        let age = startTime - .milliseconds(success.endedAt ?? success.startedAt)
+        let age = startTime - Redlock.Timestamp(millisecondsSince1970: success.endedAt ?? success.startedAt)
         return age > Self.usualSpread || lateStartWarning != nil || Console.errorsAreWatched
     }
 

@@ -9,8 +9,8 @@ extension Redlock {
 
         /// The name. With a schedule, it is the due time in UTC.
         public var name: String { run.name }
-        /// When the run is due, as the time since 1970; nil without a schedule.
-        public var dueTime: Duration? { run.times.map { .milliseconds($0.last) } }
+        /// When the run is due; nil without a schedule.
+        public var dueTime: Timestamp? { run.times.map { Timestamp(millisecondsSince1970: $0.last) } }
 
         /// Creates a run from its name: 1 to 128 bytes of UTF-8.
         public init(_ name: String) { run = Run(name: name) }

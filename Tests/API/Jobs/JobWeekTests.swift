@@ -18,7 +18,7 @@ struct JobWeekTests {
         working.withLock { $0 += 1 }
         defer { working.withLock { $0 -= 1 } }
         #expect(working.withLock { $0 } == 1, "\(run.name) runs beside another")
-        let minute = (run.dueTime?.components.seconds ?? 0) / 60
+        let minute = (run.dueTime?.millisecondsSince1970 ?? 0) / 60_000
         try await run.work(for: .seconds(minute.isMultiple(of: 43) ? 150 : 2))
         if minute.isMultiple(of: 17) || minute.isMultiple(of: 5) && run.attempt == 1 { throw Broken() }
     }

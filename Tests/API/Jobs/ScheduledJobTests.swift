@@ -50,7 +50,11 @@ struct ScheduledJobTests {
         let delays = Locked<[Duration]>([])
         let instances = try (0..<3).map { _ in
             try start(JobPolicy(attempts: 3, retryDelay: .seconds(5))) { run in
-                delays.withLock { $0.append(.microseconds(clock.time.wallMicroseconds) - (run.dueTime ?? .zero)) }
+                delays.withLock {
+                    $0.append(
+                        .microseconds(clock.time.wallMicroseconds)
+                            - .milliseconds(run.dueTime?.millisecondsSince1970 ?? 0))
+                }
                 if run.name.hasSuffix("31Z") { throw Broken() }
             }
         }

@@ -87,4 +87,14 @@ struct ScheduledRunTests {
         check("given twice") { try Schedule.cron("TZ=UTC @daily", timeZone: "UTC") }
         check("no time zone 'Mars'") { try Schedule.cron("@daily", timeZone: "Mars") }
     }
+
+    @Test("a due time is a timestamp that can be printed, compared and subtracted")
+    func dueTime() throws {
+        let first = try #require(slot(after: 0, every: 30).dueTime)
+        let second = try #require(slot(after: 30, every: 30).dueTime)
+        #expect(first.millisecondsSince1970 == Self.three * 1_000)
+        #expect(second.description == "2026-12-01T03:00:30Z")
+        #expect(first < second)
+        #expect(second - first == .seconds(30))
+    }
 }

@@ -1,0 +1,30 @@
+internal import RedlockIO
+
+extension Redlock {
+    /// A point in time on a wall clock, with a resolution of one millisecond.
+    ///
+    /// With Foundation, convert it by `Date(timeIntervalSince1970: Double(timestamp.millisecondsSince1970) / 1_000)`.
+    public struct Timestamp: Hashable, Comparable, Sendable, CustomStringConvertible {
+        /// The Unix time: milliseconds since 1970-01-01T00:00Z, without leap seconds.
+        public let millisecondsSince1970: Int64
+
+        package init(millisecondsSince1970: Int64) {
+            self.millisecondsSince1970 = millisecondsSince1970
+        }
+
+        package static var now: Timestamp { Timestamp(millisecondsSince1970: WallClock.microseconds / 1_000) }
+
+        /// The time in UTC, such as `2026-12-01T03:00Z`; with whole seconds if they are not zero.
+        public var description: String { ScheduledRun.name(at: millisecondsSince1970) }
+
+        /// Whether the first time is earlier than the second.
+        public static func < (one: Timestamp, other: Timestamp) -> Bool {
+            one.millisecondsSince1970 < other.millisecondsSince1970
+        }
+
+        /// The time from `start` to `end`; negative if `end` is earlier.
+        public static func - (end: Timestamp, start: Timestamp) -> Duration {
+            Duration.milliseconds(end.millisecondsSince1970) - Duration.milliseconds(start.millisecondsSince1970)
+        }
+    }
+}
