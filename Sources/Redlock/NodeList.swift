@@ -1,19 +1,37 @@
 internal import RedlockIO
 
 extension Redlock {
+    /// The URLs of a lock's nodes and, while servers are being replaced, the URLs of the previous list.
+    ///
+    /// A client with both lists needs a quorum of each, so it excludes clients that have only one of them. The steps of a
+    /// replacement are in `docs/operations/maintenance.md`.
+    public struct NodeList: Hashable, Sendable {
+        /// The URLs of the nodes; during a replacement, those of the new list.
+        public let urls: [String]
+        /// The URLs of the list that is being replaced; nil if there is only one list.
+        public let oldURLs: [String]?
+
+        /// Creates a list. The client that gets it checks the URLs.
+        ///
+        /// Each list needs at least one node, and both together may have 15. A node that is in both needs the same URL in both.
+        public init(_ urls: [String], replacing oldURLs: [String]? = nil) {
+            self.urls = urls
+            self.oldURLs = oldURLs
+        }
+    }
+
     /// Splits a list of nodes, such as the value of an environment variable, at commas, newlines, carriage returns
     /// and tabs.
     ///
     /// Spaces around an entry and blank lines are ignored: `a,b`, `a, b` and `a,\nb\n` are the same two nodes. An
     /// empty entry is an error, whether it is between two commas, before the first comma or after the last: a missing
-    /// node would silently change the quorum. ``init(nodes:configuration:)`` checks the entries themselves.
+    /// node would silently change the quorum. The client checks the entries themselves.
     ///
     /// Hosts that follow the URL of a cluster or of Sentinels after commas are more members: `redis+cluster://a,b,c`,
     /// `redis+sentinel://a,b,c/main` and `etcd://a,b,c` are one node each.
     ///
-    /// While the list of nodes changes, `|` stands between the old list and the new one: `a,b,c | a,b,d`. In the
-    /// result, it is an entry of its own, which ``init(nodes:configuration:)`` understands. So operators can change the list
-    /// of a service that reads it this way, without a change of its code.
+    /// While the list of nodes changes, `|` stands between the old list and the new one: `a,b,c | a,b,d`. So
+    /// operators can change the list of a service that reads it this way, without a change of its code.
     ///
     /// ```swift
     /// let nodes = try Redlock.nodes(inList: environment["REDLOCK_NODES"] ?? "", named: "REDLOCK_NODES")
@@ -25,32 +43,37 @@ extension Redlock {
     ///     for a comma, `%7C` for `|`, `%0A` for a newline, `%09` for a tab.
     ///   - name: The name of the list in errors, such as the name of the variable or setting.
     /// - Returns: The entries in their order; none if the list is blank.
-    /// - Throws: ``RedlockError`` with the code `invalidArgument`. The message has the number of the entry, from 1,
-    ///   and no part of the list.
+    /// - Throws: ``RedlockError`` with the code `invalidArgument` for an empty entry, an unescaped separator in a password, or more
+    ///   than two lists. The message contains no part of the list.
     public static func nodes(
         inList list: String, named name: String = "the list of nodes"
-    ) throws(RedlockError) -> [String] {
+    ) throws(RedlockError) -> NodeList {
         // Split bytes, not characters: a carriage return with a newline is one character, and so is a comma with an
         // accent.
         var nodes: [String] = []
         var starts: [Int] = []
         for list in list.utf8.split(separator: UInt8(ascii: "|"), omittingEmptySubsequences: false) {
             starts.append(nodes.count)
-            try NodeList.addEntries(of: list, to: &nodes, named: name)
+            try NodeListSyntax.addEntries(of: list, to: &nodes, named: name)
         }
-        if let rest = NodeList.restOfPassword(in: nodes) {
+        if let rest = NodeListSyntax.restOfPassword(in: nodes) {
             // The message does not show the entry, because it has a part of a password.
             throw RedlockError(
                 .invalidArgument,
                 "entry \(rest + 1) of \(name) seems to be the rest of a password; within a URL write %2C for a comma, "
                     + "%7C for |, %0A for a newline, %0D for a carriage return, %09 for a tab")
         }
-        for start in starts.dropFirst().reversed() { nodes.insert(NodeLists.separator, at: start) }
-        return nodes
+        guard starts.count <= 2 else {
+            throw RedlockError(
+                .invalidArgument,
+                "\(name) has \(starts.count) lists; '|' stands between two lists, the old and the new one")
+        }
+        guard starts.count == 2 else { return NodeList(nodes) }
+        return NodeList(Array(nodes[starts[1]...]), replacing: Array(nodes[..<starts[1]]))
     }
 }
 
-private enum NodeList {
+private enum NodeListSyntax {
     static let lineSeparators: [UInt8] = [0x09, 0x0a, 0x0d]
 
     static func addEntries(

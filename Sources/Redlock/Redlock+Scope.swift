@@ -13,14 +13,24 @@ extension Redlock {
     /// them.
     ///
     /// - Parameters:
-    ///   - nodes: 1 to 15 URLs, as in ``init(nodes:configuration:)``.
+    ///   - nodes: 1 to 15 URLs, as in ``init(nodes:configuration:)-([String],_)``.
     ///   - configuration: Times and limits.
     ///   - isolation: The caller's actor. Keep the default.
     ///   - body: The code that uses the client.
     /// - Returns: The value that `body` returned.
-    /// - Throws: The error that `body` threw, or what ``init(nodes:configuration:)`` throws.
+    /// - Throws: The error that `body` threw, or what ``init(nodes:configuration:)-([String],_)`` throws.
     public static func withClient<Value>(
         nodes: [String], configuration: Configuration = Configuration(), isolation: isolated (any Actor)? = #isolation,
+        _ body: (Redlock) async throws -> Value
+    ) async throws -> Value {
+        try await withClient(nodes: NodeList(nodes), configuration: configuration, isolation: isolation, body)
+    }
+
+    /// Runs `body` with a client of a ``NodeList``. It is otherwise like the function that takes URLs.
+    ///
+    /// - Throws: The error that `body` threw, or ``RedlockError`` with the code `invalidArgument` or `system`.
+    public static func withClient<Value>(
+        nodes: NodeList, configuration: Configuration = Configuration(), isolation: isolated (any Actor)? = #isolation,
         _ body: (Redlock) async throws -> Value
     ) async throws -> Value {
         let redlock = try Redlock(nodes: nodes, configuration: configuration)

@@ -59,16 +59,22 @@ public final class Redlock: Sendable {
     ///     with the trait `Etcd` `etcd://[user:password@]host[:port]`. One lock may have nodes of all stores.
     ///     Sentinels are `redis+sentinel://[[user]:password@]a:26379,b:26379,c:26379/NAME[/database]`. A cluster is the
     ///     URL of any member, or `redis+cluster://a,b,c`. `valkey://` and `valkeys://` mean the same as `redis://` and `rediss://`.
-    ///     While the list of nodes changes, it has both lists: see ``nodes(inList:named:)``.
     ///   - configuration: Times and limits. A value out of its range is an error.
     /// - Throws: ``RedlockError`` with the code `invalidArgument`, or with `system` if the process may not open another
     ///   file descriptor.
     public convenience init(
         nodes: [String], configuration: Configuration = Configuration()
     ) throws(RedlockError) {
+        try self.init(nodes: NodeList(nodes), configuration: configuration)
+    }
+
+    /// Creates a client from a ``NodeList``, which may have an old and a new list. It is otherwise like the initializer that takes URLs.
+    ///
+    /// - Throws: ``RedlockError`` with the code `invalidArgument` or `system`.
+    public convenience init(nodes: NodeList, configuration: Configuration = Configuration()) throws(RedlockError) {
         let given: NodeLists
         do throws(NodeAddress.ParseError) {
-            given = try NodeLists(nodes, tls: configuration.tls.settings)
+            given = try NodeLists(nodes.urls, replacing: nodes.oldURLs, tls: configuration.tls.settings)
         } catch {
             throw RedlockError(.invalidArgument, error.description)
         }

@@ -44,12 +44,13 @@ struct DoctorArguments: Sendable {
         expected.key = key.description
         self.expected = expected
         asJSON = arguments.has("json")
-        let urls = try NodeOptions.urls(arguments)
+        let list = try NodeOptions.list(arguments)
         let tls = try NodeOptions.tls(arguments)
         let keySpaces = try NodeOptions.keySpaces(arguments)
         do {
             examination = try Examination(
-                urls, tls: tls.settings, key: key.bytes, keySpaces: keySpaces, timeout: expected.timeout,
+                list.urls, replacing: list.oldURLs, tls: tls.settings, key: key.bytes, keySpaces: keySpaces,
+                timeout: expected.timeout,
                 makeLinks: {
                     StoreLinks.make(to: $0, loop: $1, identity: .anonymous, isReadOnlyClient: true)
                 })

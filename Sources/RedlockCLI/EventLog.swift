@@ -36,7 +36,7 @@ struct EventLog: Sendable {
     }
 
     /// Creates the client whose events this prints.
-    func client(of nodes: [String], configuration: Redlock.Configuration) throws -> Redlock {
+    func client(of nodes: Redlock.NodeList, configuration: Redlock.Configuration) throws -> Redlock {
         // A thread that serves a lock must not wait for the reader of standard error.
         try Console.queueErrors(droppedLine: { droppedLine($0) })
         let redlock = try Redlock(nodes: nodes, configuration: configuration)

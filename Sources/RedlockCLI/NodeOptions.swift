@@ -49,9 +49,9 @@ enum NodeOptions {
         }
     }
 
-    static func urls(_ arguments: Arguments) throws(UsageError) -> [String] {
+    static func list(_ arguments: Arguments) throws(UsageError) -> Redlock.NodeList {
         let nodes = try given(arguments)
-        guard !nodes.isEmpty else {
+        guard nodes != Redlock.NodeList([]) else {
             throw UsageError(
                 "no nodes: give --node redis://host:port for each node, or set REDLOCK_NODES, here or in \(Arguments.usualFile)"
             )
@@ -61,21 +61,22 @@ enum NodeOptions {
 
     static func addresses(_ arguments: Arguments) throws -> [NodeAddress] {
         do {
-            return try NodeAddress.set(of: try urls(arguments), tls: try tls(arguments).settings)
+            let nodes = try list(arguments)
+            return try NodeLists(nodes.urls, replacing: nodes.oldURLs, tls: try tls(arguments).settings).addresses
         } catch let error as NodeAddress.ParseError {
             throw UsageError("\(error)")
         }
     }
 
     /// The nodes from the option `--node`, or else from its variable.
-    private static func given(_ arguments: Arguments) throws(UsageError) -> [String] {
+    private static func given(_ arguments: Arguments) throws(UsageError) -> Redlock.NodeList {
         let given = arguments.values("node")
         if arguments.source(of: "node") == variable { return try split(given[0]) }
         // The error does not repeat the list, because it may contain passwords.
         guard !given.contains(where: isList) else {
             throw UsageError("--node takes one URL: repeat it for each node, or set REDLOCK_NODES to the whole list")
         }
-        return given
+        return Redlock.NodeList(given)
     }
 
     /// Whether the text is a list. A comma may be part of a password or of a path, and it stands between the members of a
@@ -91,7 +92,7 @@ enum NodeOptions {
         return parts.dropFirst().contains { $0.contains("://") } || !mayHaveComma && host.contains(",")
     }
 
-    private static func split(_ list: String) throws(UsageError) -> [String] {
+    private static func split(_ list: String) throws(UsageError) -> Redlock.NodeList {
         do { return try Redlock.nodes(inList: list, named: variable) } catch { throw UsageError(error.message) }
     }
 }

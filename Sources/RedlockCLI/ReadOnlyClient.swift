@@ -34,9 +34,9 @@ struct ReadOnlyClient {
         // This client is granted no lease, so it needs neither clock checks nor a quarantine.
         configuration.watchesClocks = false
         configuration.quarantine = .off
-        let urls = try NodeOptions.urls(arguments)
-        redlock = try Redlock(nodes: urls, configuration: configuration)
-        nodes = try NodeLists(urls, tls: configuration.tls.settings)
+        let list = try NodeOptions.list(arguments)
+        redlock = try Redlock(nodes: list, configuration: configuration)
+        nodes = try NodeLists(list.urls, replacing: list.oldURLs, tls: configuration.tls.settings)
     }
 
     /// Runs the body with a client, and then shuts the client down. An invalid name is a usage error.

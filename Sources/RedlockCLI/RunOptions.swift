@@ -4,7 +4,7 @@ import RedlockPlatform
 
 /// The arguments of `redlock run`.
 struct RunOptions: Sendable {
-    let nodes: [String]
+    let nodes: Redlock.NodeList
     let ttl: Duration
     let wait: Duration
     var configuration = Redlock.Configuration()
@@ -116,7 +116,7 @@ struct RunOptions: Sendable {
             command: command, grace: grace, mayOutlastLock: grace > margin,
             descendantPolicy: isForever ? .ended : arguments.has("release-at-exit") ? .left : .awaited,
             signalsAll: arguments.has("signal-all"), trustsExitCode: arguments.has("trust-exit-code"))
-        nodes = try NodeOptions.urls(arguments)
+        nodes = try NodeOptions.list(arguments)
     }
 
     /// The kind by which others can hold the lock too; nil if it is exclusive.

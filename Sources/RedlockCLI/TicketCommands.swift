@@ -132,7 +132,7 @@ enum TicketCommands {
     ) async throws -> Int32 {
         let log = EventLog(format: .quiet)
         do {
-            let redlock = try log.client(of: try NodeOptions.urls(arguments), configuration: configuration)
+            let redlock = try log.client(of: try NodeOptions.list(arguments), configuration: configuration)
             return try await redlock.shuttingDown { try await body(redlock, log) }
         } catch let error as RedlockError {
             guard error.code != .invalidArgument else { throw UsageError(EventLog.withOptionNames(error.message)) }

@@ -2,22 +2,20 @@ package import RedlockCore
 
 /// The nodes of a lock: one list, or, while the list changes, the old and the new one.
 package struct NodeLists: Sendable {
-    /// The entry between the old and the new list.
-    package static let separator = "|"
-
     /// Every node once. A node that is in both lists has one connection, and counts for both.
     package private(set) var addresses: [NodeAddress] = []
     /// The indices of the nodes of the old and of the new list in ``addresses``; empty for one list.
     package private(set) var lists: [NodeSet] = []
 
-    /// Parses the URLs of a lock's nodes: 1 to 15, all with different endpoints. Between two lists stands
-    /// ``separator``.
+    /// Parses the URLs of a lock's nodes: 1 to 15, all with different endpoints.
     ///
-    /// - Parameter parse: Reads one URL.
-    package init(_ urls: [String], parse: (String) throws(NodeAddress.ParseError) -> NodeAddress) throws(NodeAddress
-        .ParseError)
-    {
-        let parts = urls.split(separator: Self.separator, omittingEmptySubsequences: false)
+    /// - Parameters:
+    ///   - old: The list that `urls` replaces; nil if there is only one list.
+    ///   - parse: Reads one URL.
+    package init(
+        _ urls: [String], replacing old: [String]?, parse: (String) throws(NodeAddress.ParseError) -> NodeAddress
+    ) throws(NodeAddress.ParseError) {
+        let parts = [old, urls].compactMap { $0 }
         try Self.check(parts)
         for part in parts {
             var list = NodeSet()
@@ -31,20 +29,14 @@ package struct NodeLists: Sendable {
         if lists.count == 1 { lists = [] }
     }
 
-    private static func check(_ parts: [ArraySlice<String>]) throws(NodeAddress.ParseError) {
+    private static func check(_ parts: [[String]]) throws(NodeAddress.ParseError) {
         func error(_ text: String) -> NodeAddress.ParseError { NodeAddress.ParseError(description: text) }
         guard parts.contains(where: { !$0.isEmpty }) else {
             throw error("no nodes are given; at least one is needed, five are usual")
         }
-        guard parts.count <= 2 else {
-            throw error(
-                "\(parts.count) lists of nodes are given; '\(separator)' stands between two lists, the old and the new one"
-            )
-        }
         guard parts.allSatisfy({ !$0.isEmpty }) else {
             throw error(
-                "no node is given \(parts[0].isEmpty ? "before" : "after") '\(separator)'; it goes between the old list of "
-                    + "nodes and the new one")
+                "the \(parts[0].isEmpty ? "old" : "new") list of nodes is empty; each list needs at least one node")
         }
         if let long = parts.first(where: { $0.count > Limits.nodes }) {
             throw error("\(long.count) nodes are given; at most \(Limits.nodes) are allowed")

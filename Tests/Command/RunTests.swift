@@ -63,22 +63,17 @@ struct RunTests {
         }
     }
 
-    @Test("The old and the new list of nodes can be given together, in REDLOCK_NODES and as options")
+    @Test("The old and the new list of nodes can be given together in REDLOCK_NODES")
     func twoLists() async throws {
         let cluster = try await startCluster(nodes: 4)
         let (old, new) = (cluster.urls[0...2], cluster.urls[1...3])
         let list = old.joined(separator: ",") + " | " + new.joined(separator: ",")
-        let options = (old + ["|"] + new).flatMap { ["--node", $0] }
-        for outcome in [
-            try await CLI.run(["run", "-v", "r", "--", "true"], environment: ["REDLOCK_NODES=\(list)"]),
-            try await CLI.run(["run", "-v"] + options + ["r", "--", "true"]),
-        ] {
-            #expect(outcome.status == .exited(0), "\(outcome.lines)")
-            #expect(outcome.lines.first?.hasPrefix("redlock: 4 nodes, quorum 2: ") == true, "\(outcome.lines)")
-        }
+        let both = try await CLI.run(["run", "-v", "r", "--", "true"], environment: ["REDLOCK_NODES=\(list)"])
+        #expect(both.status == .exited(0), "\(both.lines)")
+        #expect(both.lines.first?.hasPrefix("redlock: 4 nodes, quorum 2: ") == true, "\(both.lines)")
         let outcome = try await CLI.run(["run", "r", "--", "true"], environment: ["REDLOCK_NODES=\(list)|redis://a"])
         #expect(outcome.status == .exited(64))
-        #expect(outcome.lines.first?.contains("3 lists of nodes are given") == true, "\(outcome.lines)")
+        #expect(outcome.lines.first?.contains("REDLOCK_NODES has 3 lists") == true, "\(outcome.lines)")
     }
 
     @Test("An empty entry of REDLOCK_NODES exits with 64 and is named by number; no password is repeated")

@@ -24,10 +24,11 @@ package final class Examination: Sendable {
     ///   - makeLinks: Makes the links to nodes of other stores than Redis.
     ///   - timeout: How long each node may take for all of its answers. All nodes are asked at the same time.
     package init(
-        _ urls: [String], tls: TLSSettings = TLSSettings(), key: [UInt8], keySpaces: [KeySpace] = [KeySpace()],
+        _ urls: [String], replacing old: [String]?, tls: TLSSettings = TLSSettings(), key: [UInt8],
+        keySpaces: [KeySpace] = [KeySpace()],
         timeout: Nanoseconds, makeLinks: @escaping LinkMaker
     ) throws(NodeAddress.ParseError) {
-        let nodes = try NodeLists(urls, tls: tls)
+        let nodes = try NodeLists(urls, replacing: old, tls: tls)
         addresses = nodes.addresses
         lists = nodes.lists
         self.key = key

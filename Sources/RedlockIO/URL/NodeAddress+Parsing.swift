@@ -155,7 +155,8 @@ extension NodeAddress {
         // With a host of this name, two lists would count as one, and clients would not exclude each other.
         guard !host.contains("|") else {
             throw error(
-                url, problem: "a host name cannot contain '|'; between two lists of nodes, give it as a separate entry")
+                url,
+                problem: "a host name cannot contain '|'; give two lists of nodes in REDLOCK_NODES, or as a NodeList")
         }
         guard let portText else { return (host, defaultPort) }
         guard let port = UInt16(portText), port > 0, !portText.hasPrefix("+") else {

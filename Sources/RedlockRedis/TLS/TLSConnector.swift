@@ -95,8 +95,10 @@ extension NodeLists {
     /// Parses the URLs of a lock's nodes.
     ///
     /// - Parameter tls: Settings for `rediss://` nodes, where their URLs have none. Their files must be readable.
-    package init(_ urls: [String], tls: TLSSettings = TLSSettings()) throws(NodeAddress.ParseError) {
-        try self.init(urls) { url throws(NodeAddress.ParseError) in
+    package init(
+        _ urls: [String], replacing old: [String]? = nil, tls: TLSSettings = TLSSettings()
+    ) throws(NodeAddress.ParseError) {
+        try self.init(urls, replacing: old) { url throws(NodeAddress.ParseError) in
             var address = try NodeAddress(url)
             try address.readPassword()
             address.tls = address.tls?.filled(from: tls)
@@ -109,14 +111,5 @@ extension NodeLists {
             }
             return address
         }
-    }
-}
-
-extension NodeAddress {
-    /// The nodes of one list or two, each once. See ``NodeLists``.
-    package static func set(
-        of urls: [String], tls: TLSSettings = TLSSettings()
-    ) throws(ParseError) -> [NodeAddress] {
-        try NodeLists(urls, tls: tls).addresses
     }
 }

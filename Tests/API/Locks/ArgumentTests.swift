@@ -58,10 +58,16 @@ struct NodeArgumentTests {
     @Test("Old and new node lists form a joint quorum, and a node in both lists counts once")
     func twoLists() async throws {
         let nodes = absentNodes(4)
-        let redlock = try Redlock(nodes: nodes[0...2] + ["|", nodes[3], nodes[1], nodes[0]])
+        let redlock = try Redlock(
+            nodes: Redlock.NodeList([nodes[3], nodes[1], nodes[0]], replacing: Array(nodes[0...2])))
         #expect(redlock.nodes == nodes.map { String($0.dropFirst("unix://".count)) })
         #expect(redlock.quorum == 2, "the first two nodes are more than half of each list")
         await redlock.shutdown()
+    }
+
+    @Test("A bar among the URLs is an invalid URL, and does not separate two lists")
+    func bar() throws {
+        #expect(try refusal(["redis://a", "|", "redis://b"]).code == .invalidArgument)
     }
 
     @Test("withClient passes both lists and the configuration on, and shuts down at its end")
@@ -70,7 +76,7 @@ struct NodeArgumentTests {
         var configuration = Redlock.Configuration()
         configuration.keyPrefix = "p:"
         let redlock = try await Redlock.withClient(
-            nodes: [nodes[0], "|", nodes[1]], configuration: configuration
+            nodes: Redlock.NodeList([nodes[1]], replacing: [nodes[0]]), configuration: configuration
         ) { $0 }
         #expect(redlock.quorum == 2 && redlock.configuration.keyPrefix == "p:")
         let error = await #expect(throws: RedlockError.self) {
@@ -82,28 +88,26 @@ struct NodeArgumentTests {
     @Test(
         "Invalid old and new node lists are refused with a specific message",
         arguments: [
-            (["redis://a", "|"], "no node is given after '|'; it goes between the old list of nodes and the new one"),
-            (["|", "redis://a"], "no node is given before '|'; it goes between the old list of nodes and the new one"),
-            (["|"], "no nodes are given; at least one is needed, five are usual"),
+            (["redis://a"], [], "the new list of nodes is empty; each list needs at least one node"),
+            ([], ["redis://a"], "the old list of nodes is empty; each list needs at least one node"),
+            ([], [], "no nodes are given; at least one is needed, five are usual"),
             (
-                ["redis://a", "|", "redis://b", "|", "redis://c"],
-                "3 lists of nodes are given; '|' stands between two lists, the old and the new one"
-            ),
-            (
-                ["redis://a", "|", "redis://b", "redis://b"],
+                ["redis://a"], ["redis://b", "redis://b"],
                 "the node b:6379 is given twice; a quorum needs independent nodes"
             ),
             (
-                ["redis://a/1", "|", "redis://a/2"],
+                ["redis://a/1"], ["redis://a/2"],
                 "the node a:6379 is in both lists with different URLs; write the same URL in both"
             ),
             (
-                absentNodes(8) + ["|"] + (0..<8).map { "redis://new\($0)" },
+                absentNodes(8), (0..<8).map { "redis://new\($0)" },
                 "the old and the new list have more than 15 nodes together; replace fewer at a time"
             ),
-        ] as [([String], String)])
-    func twoListsWithMistakes(nodes: [String], message: String) throws {
-        let error = try refusal(nodes)
+        ] as [([String], [String], String)])
+    func twoListsWithMistakes(old: [String], new: [String], message: String) throws {
+        let error = try #require(throws: RedlockError.self) {
+            try Redlock(nodes: Redlock.NodeList(new, replacing: old))
+        }
         #expect(error.code == .invalidArgument)
         #expect(error.message == message)
     }

@@ -13,16 +13,13 @@ struct NodeListTests {
             ("redis://:x%2Cy@a, unix:///b c", ["redis://:x%2Cy@a", "unix:///b c"]),
             // A comma before a combining mark also separates.
             ("a,\u{301}b", ["a", "\u{301}b"]),
-            // An old list and a new one.
-            ("a,b|a,c", ["a", "b", "|", "a", "c"]), ("a\n|\nb\n", ["a", "|", "b"]), ("|a", ["|", "a"]),
             // Members of one etcd cluster.
             ("etcd://a, b:1,c?ca=x,d", ["etcd://a,b:1,c?ca=x", "d"]),
             ("etcd://a,etcd://b\nc", ["etcd://a", "etcd://b", "c"]),
-            ("etcd://a|b", ["etcd://a", "|", "b"]),
             ("", []), (" ", []), ("\n", []), (" \t\r\n ", []),
         ])
     func entries(_ list: String, _ entries: [String]) throws {
-        #expect(try Redlock.nodes(inList: list) == entries)
+        #expect(try Redlock.nodes(inList: list) == Redlock.NodeList(entries))
     }
 
     @Test(
@@ -52,6 +49,22 @@ struct NodeListTests {
 
     @Test("a node list may contain hosts without a URL scheme")
     func hosts() throws {
-        #expect(try Redlock.nodes(inList: "u:p@a,b,redis://:p@c,d") == ["u:p@a", "b", "redis://:p@c", "d"])
+        #expect(try Redlock.nodes(inList: "u:p@a,b,redis://:p@c,d").urls == ["u:p@a", "b", "redis://:p@c", "d"])
+    }
+
+    @Test(
+        "a bar separates the old list from the new one",
+        arguments: [
+            ("a,b|a,c", ["a", "b"], ["a", "c"]), ("a\n|\nb\n", ["a"], ["b"]), ("|a", [], ["a"]), ("a|", ["a"], []),
+            ("etcd://a|b", ["etcd://a"], ["b"]),
+        ])
+    func twoLists(_ list: String, old: [String], new: [String]) throws {
+        #expect(try Redlock.nodes(inList: list) == Redlock.NodeList(new, replacing: old))
+    }
+
+    @Test("three lists are refused")
+    func threeLists() {
+        let error = #expect(throws: RedlockError.self) { try Redlock.nodes(inList: "a|b|c", named: "NODES") }
+        #expect(error?.message.hasPrefix("NODES has 3 lists") == true)
     }
 }

@@ -29,8 +29,8 @@ struct NodeChangeTests {
         private let isEnding = Locked(false)
         private let work: Task<Void, any Error>
 
-        init(_ nodes: [String], _ sum: Sum) throws {
-            let redlock = try Redlock.forTest(nodes)
+        init(_ nodes: Redlock.NodeList, _ sum: Sum) throws {
+            let redlock = try Redlock(nodes: nodes, configuration: .forTest)
             work = Task { [additions, isEnding] in
                 while !isEnding.withLock({ $0 }) {
                     try await redlock.withLock("sum", ttl: .seconds(20), waitingUpTo: .seconds(300)) { _ in
@@ -57,10 +57,10 @@ struct NodeChangeTests {
         let cluster = try await startCluster(nodes: 10)
         let sum = Sum()
         var total = 0
-        var clients = try (0..<3).map { _ in try Client(Array(cluster.urls[0..<5]), sum) }
+        var clients = try (0..<3).map { _ in try Client(Redlock.NodeList(Array(cluster.urls[0..<5])), sum) }
 
         /// Restarts one client after the other. Meanwhile the others work with the previous lists.
-        func rollOut(_ nodes: [String]) async throws {
+        func rollOut(_ nodes: Redlock.NodeList) async throws {
             for index in clients.indices {
                 let additions = try await clients[index].end()
                 total += additions
@@ -74,8 +74,8 @@ struct NodeChangeTests {
         for first in stride(from: 0, to: 5, by: atOnce) {
             let old = cluster.urls[first..<first + 5]
             let new = cluster.urls[first + atOnce..<first + atOnce + 5]
-            try await rollOut(old + ["|"] + new)
-            try await rollOut(Array(new))
+            try await rollOut(Redlock.NodeList(Array(new), replacing: Array(old)))
+            try await rollOut(Redlock.NodeList(Array(new)))
             for node in cluster.nodes[first..<first + atOnce] { node.kill() }
         }
         for client in clients {
@@ -92,7 +92,7 @@ struct NodeChangeTests {
         let cluster = try await startCluster(nodes: 4)
         let (old, new) = (cluster.urls[0...1], cluster.urls[2...3])
         let early = try Redlock.forTest(Array(old))
-        let middle = try Redlock.forTest(old + ["|"] + new)
+        let middle = try Redlock(nodes: Redlock.NodeList(Array(new), replacing: Array(old)), configuration: .forTest)
         let late = try Redlock.forTest(Array(new))
         for (holder, other) in [(early, middle), (middle, early), (middle, late), (late, middle)] {
             let lease = try await holder.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(60))

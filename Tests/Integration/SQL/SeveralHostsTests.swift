@@ -41,7 +41,7 @@ struct SeveralHostsTests {
         let silent = try await startCluster(nodes: 1)
         silent.nodes[0].pause()
         let hosts = "127.0.0.1:\(silent.nodes[0].port),127.0.0.1:\(standby.port),localhost"
-        let redlock = try Redlock.forTest(Redlock.nodes(inList: primary.url.replacing("127.0.0.1", with: hosts)))
+        let redlock = try Redlock.forTest(Redlock.nodes(inList: primary.url.replacing("127.0.0.1", with: hosts)).urls)
         try await redlock.withLock("r", waitingUpTo: .seconds(60)) { _ in #expect(primary.value(of: "r") != nil) }
         try standby.promote()
         let both = primary.url.replacing("127.0.0.1", with: "127.0.0.1:\(standby.port),localhost")
@@ -64,7 +64,7 @@ struct SeveralHostsTests {
         let url = standby.url.replacing("127.0.0.1", with: "127.0.0.1:\(silent.nodes[0].port),127.0.0.1")
         let countLogins = "SELECT sessions FROM pg_stat_database WHERE datname = 'locks'"
         let logins = try standby.administrate(countLogins, in: "postgres")
-        let (redlock, events) = try Redlock.observed(Redlock.nodes(inList: url))
+        let (redlock, events) = try Redlock.observed(Redlock.nodes(inList: url).urls)
         try await eventually("the standby was asked") {
             (try? standby.administrate(countLogins, in: "postgres")) != logins
         }
