@@ -53,24 +53,31 @@ extension Redlock {
         public let node: String
         /// The kind of the vote.
         public let kind: Kind
-        /// More about the vote, or empty:
+        /// More about the vote, or nil:
         ///
         /// - After a failure: the error of the server or of the system.
         /// - If this request did not get the vote itself: which task of this process is ahead.
         /// - For a `pending` vote, if this process did not run for a while: that there was no answer since.
-        public let detail: String
+        public let detail: String?
+        /// How much of the quarantine was left at the time of a `quarantined` vote; nil for other kinds.
+        public let quarantineEndsIn: Duration?
 
         /// Creates a vote as the library reports it, for tests of code that reads votes.
-        public init(node: String, kind: Kind, detail: String = "") {
+        public init(node: String, kind: Kind, detail: String? = nil, quarantineEndsIn: Duration? = nil) {
             self.node = node
             self.kind = kind
             self.detail = detail
+            self.quarantineEndsIn = quarantineEndsIn
         }
 
         /// One line: `10.0.0.1:6379: OOM command not allowed …`.
         public var description: String { "\(node): \(text)" }
 
-        package var text: String { detail.isEmpty ? kind.rawValue.inWords : detail }
+        package var text: String {
+            let reason = detail ?? kind.rawValue.inWords
+            return quarantineEndsIn.map { "\(reason); \(Nanoseconds($0).secondsRoundedUp) s of quarantine left" }
+                ?? reason
+        }
     }
 }
 
@@ -94,32 +101,32 @@ extension Redlock.NodeVote {
     /// - Parameters:
     ///   - detail: The detail for a vote that has none of its own.
     ///   - name: Returns the endpoint of another node of the list.
-    init(_ vote: Vote, node: String, detail: String = "", name: (Int) -> String) {
-        let ownDetail: String
+    init(_ vote: Vote, node: String, detail: String? = nil, name: (Int) -> String) {
+        let ownDetail: String?
         self.node = node
         (kind, ownDetail) =
             switch vote {
-            case .pending: (.pending, "")
-            case .granted: (.granted, "")
+            case .pending: (.pending, nil)
+            case .granted: (.granted, nil)
             case .fencingTokenTooLow(let highest): (.fencingTokenTooLow, "its fencing counter is \(highest)")
-            case .heldByAnother: (.heldByAnother, "")
-            case .missing: (.missing, "")
-            case .notAsked: (.notAsked, "")
-            case .failed(.timedOut): (.timedOut, "")
+            case .heldByAnother: (.heldByAnother, nil)
+            case .missing: (.missing, nil)
+            case .notAsked: (.notAsked, nil)
+            case .failed(.timedOut): (.timedOut, nil)
             case .failed(.stalled): (.timedOut, "timed out, and has not answered since")
             case .failed(.unreachable(let reason)), .failed(.connectionLost(let reason)): (.unreachable, reason)
             case .failed(.errorReply(let text)): (.errorReply, text)
             case .failed(.protocolViolation(let what)): (.errorReply, "unexpected reply: \(what)")
             case .failed(.implausibleCounter(let counter)): (.errorReply, Self.implausible(counter))
-            case .failed(.overloaded): (.overloaded, "")
+            case .failed(.overloaded): (.overloaded, nil)
             case .failed(.sameServer(let first)): (.sameServer, "the same server as \(name(first))")
-            case .failed(.quarantined(let quarantine, let moment)):
-                (
-                    .quarantined,
-                    "\(quarantine.message); \((quarantine.until - moment).secondsRoundedUp) s of quarantine left"
-                )
+            case .failed(.quarantined(let quarantine, _)): (.quarantined, quarantine.message)
             }
-        self.detail = ownDetail.isEmpty ? detail : ownDetail
+        self.detail = ownDetail ?? detail
+        quarantineEndsIn =
+            if case .failed(.quarantined(let quarantine, let moment)) = vote {
+                Duration(quarantine.until - moment)
+            } else { nil }
     }
 }
 

@@ -52,14 +52,15 @@ public struct RedlockError: Error, Hashable, Sendable {
 
     /// On the heap, because each lease and each request has room for an error, and few get one.
     private indirect enum Storage: Hashable, Sendable {
-        case parts(Code, message: String, Resource?, [NodeVote])
+        case parts(Code, heading: String, message: String, Resource?, [NodeVote])
     }
 
     private let storage: Storage
 
-    private var parts: (code: Code, message: String, resource: Resource?, votes: [NodeVote]) {
+    private var parts: (code: Code, heading: String, message: String, resource: Resource?, votes: [NodeVote]) {
         switch storage {
-        case .parts(let code, let message, let resource, let votes): (code, message, resource, votes)
+        case .parts(let code, let heading, let message, let resource, let votes):
+            (code, heading, message, resource, votes)
         }
     }
 
@@ -74,16 +75,19 @@ public struct RedlockError: Error, Hashable, Sendable {
 
     /// Creates an error as the library throws it, for tests of code that handles errors.
     public init(_ code: Code, _ message: String, resource: Redlock.Resource? = nil, votes: [Redlock.NodeVote] = []) {
-        storage = .parts(code, message: message, resource, votes)
+        let heading = resource.map { "\(code == .lost ? "lost lock" : "lock") '\($0)': " } ?? ""
+        storage = .parts(code, heading: heading, message: message, resource, votes)
+    }
+
+    /// Creates an error whose message names the lock, so that its description does not repeat the name.
+    package init(_ code: Code, namingLock message: String, resource: Redlock.Resource, votes: [Redlock.NodeVote]) {
+        storage = .parts(code, heading: "", message: message, resource, votes)
     }
 }
 
 extension RedlockError: CustomStringConvertible {
     /// One line for people: what happened to which lock, and the nodes that failed. Programs read ``code`` and ``votes``.
-    public var description: String {
-        guard let resource, !message.contains("lock '") else { return message + votes.failuresText }
-        return "\(code == .lost ? "lost lock" : "lock") '\(resource)': \(message)\(votes.failuresText)"
-    }
+    public var description: String { parts.heading + message + votes.failuresText }
 }
 
 extension RedlockError {

@@ -94,6 +94,8 @@ public struct LockStatus: Hashable, Sendable {
         package let revision: Int64?
         /// Why the node did not say whose key it has; nil if it did.
         public let failure: Redlock.NodeVote?
+        /// Whether the failure is a value that is too long to be read.
+        package let isValueTooLong: Bool
     }
 
     /// What was asked for.
@@ -177,11 +179,11 @@ extension LockStatus {
                     node: names[index],
                     owners: (key.value?.holders ?? []).map { Owner($0) },
                     remaining: key.value == nil ? nil : Self.duration(key.remaining), fencingToken: key.fencingCounter,
-                    revision: key.revision, failure: nil)
+                    revision: key.revision, failure: nil, isValueTooLong: false)
             case .failure(let error):
                 Node(
                     node: names[index], owners: [], remaining: nil, fencingToken: nil, revision: nil,
-                    failure: vote(error, index))
+                    failure: vote(error, index), isValueTooLong: error == NodeError.tooLong.failure)
             }
         }
     }

@@ -59,7 +59,7 @@ struct EventLog: Sendable {
         case .text:
             // Every vote, and every attempt of a long wait, would be too many lines.
             let isRepetition = event.attempt > 1 && (event.kind == .attempt || event.kind == .retry)
-            if event.kind != .vote, !isRepetition { Console.complain("redlock: \(Self.withOptionNames("\(event)"))") }
+            if event.kind != .vote, !isRepetition { Console.complain("redlock: \(event)") }
         case .json:
             var object = JSONObject(event: event.kind.rawValue)
             object.add("resource", value: event.resource?.jsonText)
@@ -74,7 +74,7 @@ struct EventLog: Sendable {
             object.add("waited_us", value: event.waited?.microseconds)
             object.add("held_us", value: event.held?.microseconds)
             object.add("pause_us", value: event.pause?.microseconds)
-            if !event.reason.isEmpty { object.add("reason", value: Self.withOptionNames(event.reason)) }
+            if !event.reason.isEmpty { object.add("reason", value: event.reason) }
             if !event.votes.isEmpty { object.add("votes", values: event.votes.map(\.json)) }
             Console.complain(object.text)
         }
@@ -90,7 +90,7 @@ struct EventLog: Sendable {
                 "redlock: lock '\(event.resource ?? "")' may stay held until its TTL ends: \(event.reason)")
         case .sameServer, .nodeEvicts, .nodeUnverified:
             // The set-up has a mistake, and is less safe than it seems.
-            if let node = event.node { Console.complain("redlock: \(node): \(Self.withOptionNames(event.reason))") }
+            if let node = event.node { Console.complain("redlock: \(node): \(event.reason)") }
         case .runFailed:
             let next =
                 event.code == .attemptsExhausted ? "no attempt is left" : "the run can be started again"
@@ -103,18 +103,6 @@ struct EventLog: Sendable {
         case .runSkipped: Console.complain("redlock: skipped run \(event.run ?? ""): \(event.reason)")
         case .noProgress: Console.complain("redlock: \(event.reason)")
         default: break
-        }
-    }
-
-    /// Converts a text of the library to the command's terms: settings become options.
-    static func withOptionNames(_ text: String) -> String {
-        let settings = [
-            "Configuration.maximumHold": "--max-hold", "`rerun: true`": "--rerun",
-            "Configuration.keyPrefix": "--key-prefix",
-        ]
-        return settings.reduce(text) { text, setting in
-            guard let range = text.firstRange(of: setting.key) else { return text }
-            return text[..<range.lowerBound] + setting.value + text[range.upperBound...]
         }
     }
 
@@ -167,7 +155,7 @@ extension EventLog {
     }
 
     private func waiting(for resource: Resource, reason: String) {
-        warning("waiting for '\(resource)': \(Self.withOptionNames(reason))", event: "waiting")
+        warning("waiting for '\(resource)': \(reason)", event: "waiting")
     }
 
     /// Warns of overdue renewals, until the task is cancelled. The other formats print `nodeStalled` instead.
@@ -279,7 +267,8 @@ extension NodeVote {
         var object = JSONObject()
         object.add("node", value: node)
         object.add("vote", value: kind.rawValue)
-        if !detail.isEmpty { object.add("detail", value: detail) }
+        object.add("detail", value: detail)
+        object.add("quarantine_ends_in_us", value: quarantineEndsIn?.microseconds)
         return object
     }
 }

@@ -78,7 +78,7 @@ extension RunCommand {
                     event: "startsAgain")
             case .lost(let error, _):
                 log.warning(
-                    "\(EventLog.withOptionNames(error.description)); the command starts again when the lock is held again",
+                    "\(error.description); the command starts again when the lock is held again",
                     event: "startsAgain")
             }
             failures = jobs.current.hasFailed(within: longestPause) ? failures + 1 : 0

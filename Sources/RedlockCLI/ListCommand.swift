@@ -73,6 +73,6 @@ enum ListCommand {
 extension LockStatus {
     /// A value that is too long to be read is no lock.
     fileprivate var isUnreadable: Bool {
-        state == .unclear && !nodes.contains { $0.failure?.detail.hasSuffix(NodeError.tooLong.text) == true }
+        state == .unclear && !nodes.contains(where: \.isValueTooLong)
     }
 }

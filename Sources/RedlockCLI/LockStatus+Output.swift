@@ -86,7 +86,7 @@ extension LockStatus {
                 object.add("revision", value: node.revision)
                 if let failure = node.failure {
                     object.add("failure", value: failure.kind.rawValue)
-                    if !failure.detail.isEmpty { object.add("detail", value: failure.detail) }
+                    object.add("detail", value: failure.detail)
                 }
                 return object
             })

@@ -15,6 +15,6 @@ extension Redlock {
             let holder = await holder(of: resource)
         else { return error }
         let message = "lock '\(holder.resource)' is held by \(holder.name)"
-        return RedlockError(error.code, message, resource: resource, votes: error.votes)
+        return RedlockError(error.code, namingLock: message, resource: resource, votes: error.votes)
     }
 }

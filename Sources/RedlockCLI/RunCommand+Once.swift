@@ -113,7 +113,7 @@ extension RunCommand {
         _ reason: RunRequest.Reason, for run: ScheduledRun, of job: Resource, once: OnceOptions, log: EventLog
     ) throws {
         switch reason {
-        case .gaveUp(let last): throw RedlockError(attemptsExhaustedBy: last, of: job)
+        case .gaveUp(let last): throw RedlockError(attemptsExhaustedBy: last, of: job, rerunOption: "--rerun")
         case .done(let success):
             log.leftToOthers(run, of: job, isDone: true, isUnexpected: once.looksManual(after: success))
         default: log.warning("run \(run) is skipped: --starting-deadline has passed", event: "tooLate")
@@ -160,7 +160,7 @@ extension RunCommand.Outcome {
 extension RunAttempt.Outcome {
     fileprivate init(_ end: Job.Outcome, loss: RedlockError?) {
         if end.termination != nil, let loss {
-            self = .failed(reason: EventLog.withOptionNames(loss.message), exitCode: ExitCode.lost)
+            self = .failed(reason: loss.message, exitCode: ExitCode.lost)
         } else if end.interruption != nil {
             self = .interrupted
         } else {

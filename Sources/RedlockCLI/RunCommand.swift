@@ -25,7 +25,7 @@ enum RunCommand {
             redlock = try log.client(of: options.nodes, configuration: options.configuration)
         } catch let error as RedlockError {
             log.failure(
-                EventLog.withOptionNames(error.message), code: error.code.rawValue, hint: log.hint(for: error.code))
+                error.message, code: error.code.rawValue, hint: log.hint(for: error.code))
             return error.code == .invalidArgument ? ExitCode.usage : ExitCode.system
         } catch {
             log.failure("\(error)", code: RedlockError.Code.system.rawValue)
@@ -111,7 +111,7 @@ enum RunCommand {
         _ job: Job, under lease: Lease, adding variables: [String] = [], options: RunOptions, redlock: Redlock
     ) async throws -> Job.Outcome {
         let watch = MainThread.start {
-            if let loss = await lease.waitForLoss() { job.endBecauseLost(EventLog.withOptionNames(loss.description)) }
+            if let loss = await lease.waitForLoss() { job.endBecauseLost(loss.description) }
         }
         let renewals = MainThread.start {
             await job.log.watchRenewals(ttl: options.ttl, maximumHold: options.configuration.maximumHold)
@@ -208,7 +208,7 @@ extension RunCommand {
         case .skipped(let exitCode): return exitCode
         case .lost(let error, let outcome):
             log.failure(
-                EventLog.withOptionNames(error.description), code: error.code.rawValue,
+                error.description, code: error.code.rawValue,
                 hint: error.code == .lost ? hint(for: outcome) : "")
             return ExitCode.lost
         case .notStarted(let error as Job.StartError):
@@ -224,7 +224,7 @@ extension RunCommand {
             if error.code == .heldByAnother, options.conflictExitCode == 0, log.format == .quiet { return 0 }
             let hint = error.code == .heldByAnother ? parent.map(\.hint) : nil
             log.failure(
-                EventLog.withOptionNames(error.description), code: error.code.rawValue,
+                error.description, code: error.code.rawValue,
                 hint: hint ?? log.hint(for: error.code))
             switch error.code {
             case .heldByAnother: return options.conflictExitCode

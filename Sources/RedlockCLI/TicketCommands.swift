@@ -135,9 +135,9 @@ enum TicketCommands {
             let redlock = try log.client(of: try NodeOptions.list(arguments), configuration: configuration)
             return try await redlock.shuttingDown { try await body(redlock, log) }
         } catch let error as RedlockError {
-            guard error.code != .invalidArgument else { throw UsageError(EventLog.withOptionNames(error.message)) }
+            guard error.code != .invalidArgument else { throw UsageError(error.message) }
             log.failure(
-                EventLog.withOptionNames(error.description), code: error.code.rawValue,
+                error.description, code: error.code.rawValue,
                 hint: error.code == .unavailable && conflict != nil ? log.hint(for: error.code) : "")
             return switch error.code {
             case .heldByAnother: conflict ?? ExitCode.heldByAnother

@@ -67,10 +67,10 @@ struct WaitNotice: Sendable {
         guard refusal.code != .heldByAnother else { return .holder }
         let answering = refusal.votes.count { [.granted, .heldByAnother, .pending, .quarantined].contains($0.kind) }
         guard quarantinedVotes.isEmpty || answering * 2 <= refusal.votes.count else {
-            // The time that is left follows the semicolon, and changes every second.
-            return .quarantine(Set(quarantinedVotes.map { String($0.detail.prefix { $0 != ";" }) }))
+            return .quarantine(Set(quarantinedVotes.compactMap(\.detail)))
         }
-        return .outage(Set(refusal.votes.filter { [.unreachable, .errorReply].contains($0.kind) }.map(\.detail)))
+        return .outage(
+            Set(refusal.votes.filter { [.unreachable, .errorReply].contains($0.kind) }.compactMap(\.detail)))
     }
 
     private func isDue(at now: ContinuousClock.Instant) -> Bool {

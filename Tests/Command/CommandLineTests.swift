@@ -194,7 +194,7 @@ struct CommandLineTests {
         let cluster = try await startCluster(nodes: 1)
         let outcome = try await CLI.run(["run", "--max-hold", "15s", "r", "--", "sleep", "600"], on: cluster.urls)
         #expect(outcome.status == .exited(76))
-        #expect(outcome.lines.first?.contains("(--max-hold)") == true, "\(outcome.lines)")
+        #expect(outcome.lines.first?.contains("--max-hold") == true, "\(outcome.lines)")
     }
 
     /// Slow: it starts the command 72 times.

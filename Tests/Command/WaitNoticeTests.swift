@@ -14,7 +14,9 @@ struct WaitNoticeTests {
         return (0...700).filter { second in
             var event = Redlock.Event(kind: .retry)
             event.code = failure(second) == nil ? .heldByAnother : .unavailable
-            event.votes = failure(second).map { [NodeVote(node: "a", kind: kind, detail: $0)] } ?? []
+            let left: Duration? = kind == .quarantined ? .seconds(700 - second) : nil
+            event.votes =
+                failure(second).map { [NodeVote(node: "a", kind: kind, detail: $0, quarantineEndsIn: left)] } ?? []
             return notice.line(after: event, at: start + .seconds(second)) != nil
         }
     }
@@ -32,7 +34,7 @@ struct WaitNoticeTests {
     @Test("A quarantine is reported again as soon as it has another reason, and not while its time runs down")
     func quarantine() {
         let seconds = printed(kind: .quarantined) { second in
-            second < 3 ? "it is new; \(3 - second) s left" : "a job needs all nodes; \(700 - second) s left"
+            second < 3 ? "it is new" : "a job needs all nodes"
         }
         #expect(seconds == [1, 3, 303, 603])
     }

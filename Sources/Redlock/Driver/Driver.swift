@@ -435,7 +435,8 @@ extension Driver {
 
     private func error(_ refusal: Refusal, about resource: Resource) -> RedlockError {
         RedlockError(
-            refusal.reason.code, refusal.message(on: resource), resource: resource, votes: votes(of: refusal))
+            refusal.reason.code, namingLock: refusal.message(on: resource), resource: resource,
+            votes: votes(of: refusal))
     }
 
     func votes(of refusal: Refusal) -> [NodeVote] {
@@ -446,12 +447,12 @@ extension Driver {
     /// - Parameter pause: How long this process did not run; nil if that did not matter.
     func votes(_ votes: [Vote], after pause: Nanoseconds? = nil) -> [NodeVote] {
         zip(votes, nodes.indices).map { vote, node in
-            nodeVote(vote, of: node, detail: pause != nil && vote == .pending ? "no answer since the pause" : "")
+            nodeVote(vote, of: node, detail: pause != nil && vote == .pending ? "no answer since the pause" : nil)
         }
     }
 
     /// - Parameter detail: The detail for a vote that has none of its own.
-    func nodeVote(_ vote: Vote, of node: Int, detail: String = "") -> NodeVote {
+    func nodeVote(_ vote: Vote, of node: Int, detail: String? = nil) -> NodeVote {
         NodeVote(vote, node: nodes[node], detail: detail) { nodes[$0] }
     }
 }

@@ -19,7 +19,7 @@ extension Refusal {
         if isSplit { return "\(lock) is contended" }
         if isForeign {
             return "\(lock) is blocked by a key of another program. If that key is application data, and not a lock, "
-                + "set Configuration.keyPrefix on all clients"
+                + "set a key prefix on all clients (keyPrefix, --key-prefix)"
         }
         let holder = takenName == nil ? "another client" : "another client or task"
         return "\(lock) is held by \(holder)" + (waitersAhead > 0 ? "; waiters ahead: \(waitersAhead)" : "")
@@ -43,11 +43,11 @@ extension Refusal {
         "the nodes answer too slowly for this process's rate of requests; check their latency, or limit its concurrency"
 
     /// More about a vote that this request did not get itself.
-    func detail(of vote: Vote) -> String {
+    func detail(of vote: Vote) -> String? {
         switch (ahead, vote) {
         case (.holder, .heldByAnother), (.holder, .notAsked): "this process holds the lock itself"
         case (.contender, .notAsked): "other tasks of this process are ahead"
-        case (_, _): ""
+        case (_, _): nil
         }
     }
 }
@@ -119,7 +119,7 @@ extension Loss.Reason {
         case .keyGone: "a node lost its key early, by a clock jump or an eviction, and too few other nodes have it"
         case .notReclaimed: "its key was lost in a restart or a failover, and could not be restored in time"
         case .clockGained: "the lease may have expired, and too few nodes confirmed it"
-        case .maximumHold: "maximum hold time reached (Configuration.maximumHold)"
+        case .maximumHold: "maximum hold time reached (maximumHold, --max-hold)"
         case .shutDown: "the client was shut down"
         }
     }

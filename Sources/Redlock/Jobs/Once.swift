@@ -47,7 +47,8 @@ extension Redlock {
         case .begun(let attempt, let holder):
             return try await work(on: attempt, as: holder, timeLimit: policy.timeLimit, isolation: isolation, body)
                 .result.get()
-        case .declined(.gaveUp(let last)): throw RedlockError(attemptsExhaustedBy: last, of: request.resource)
+        case .declined(.gaveUp(let last)):
+            throw RedlockError(attemptsExhaustedBy: last, of: request.resource, rerunOption: "`rerun: true`")
         case .declined: return nil
         }
     }

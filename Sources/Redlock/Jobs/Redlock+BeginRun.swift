@@ -90,12 +90,14 @@ extension Redlock {
 }
 
 extension RedlockError {
-    /// - Parameter last: The last attempt, which has failed.
-    package init(attemptsExhaustedBy last: RunAttempt, of resource: Resource) {
+    /// - Parameters:
+    ///   - last: The last attempt, which has failed.
+    ///   - rerunOption: How the caller asks for another attempt.
+    package init(attemptsExhaustedBy last: RunAttempt, of resource: Resource, rerunOption: String) {
         let reason = if case .failed(let reason, _) = last.outcome { reason } else { "" }
         let message =
             "run '\(last.run.name.printable)' has failed in its last attempt, number \(last.number): \(reason.excerpt()). "
-            + "To try again, pass `rerun: true`"
+            + "To try again, pass \(rerunOption)"
         self.init(.attemptsExhausted, message, resource: resource)
     }
 }

@@ -23,11 +23,17 @@ struct ErrorTests {
         #expect(RedlockError(.shutDown, "it is over").description == "it is over")
     }
 
+    @Test("A description names its lock even if the message mentions another lock")
+    func otherLock() {
+        let error = RedlockError(.attemptsExhausted, "lock 'inner' is held", resource: "job")
+        #expect(error.description == "lock 'job': lock 'inner' is held")
+    }
+
     @Test("Each internal vote maps to a public NodeVote kind and detail")
     func voteKinds() {
-        let table: [(Vote, NodeVote.Kind, String)] = [
-            (.pending, .pending, ""), (.granted, .granted, ""), (.heldByAnother, .heldByAnother, ""),
-            (.missing, .missing, ""), (.failed(.timedOut), .timedOut, ""),
+        let table: [(Vote, NodeVote.Kind, String?)] = [
+            (.pending, .pending, nil), (.granted, .granted, nil), (.heldByAnother, .heldByAnother, nil),
+            (.missing, .missing, nil), (.failed(.timedOut), .timedOut, nil),
             (.failed(.stalled), .timedOut, "timed out, and has not answered since"),
             (.failed(.unreachable("refused")), .unreachable, "refused"),
             (.failed(.connectionLost("reset")), .unreachable, "reset"),
@@ -38,7 +44,7 @@ struct ErrorTests {
             ),
             (.failed(.sameServer(as: 2)), .sameServer, "the same server as n:2"),
             (.failed(.protocolViolation("a null")), .errorReply, "unexpected reply: a null"),
-            (.failed(.overloaded), .overloaded, ""),
+            (.failed(.overloaded), .overloaded, nil),
         ]
         for (vote, kind, detail) in table {
             let shown = NodeVote(vote, node: "h:1", name: { "n:\($0)" })

@@ -148,7 +148,7 @@ struct InMemoryTests {
             try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
         }
         #expect(error?.code == .unavailable)
-        #expect(error?.votes.filter { $0.detail.contains("OOM") }.count == 2)
+        #expect(error?.votes.filter { $0.detail?.contains("OOM") == true }.count == 2)
         await redlock.shutdown()
     }
 

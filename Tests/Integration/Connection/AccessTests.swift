@@ -139,7 +139,7 @@ struct AccessTests {
             try await redlock.acquire("other:r", ttl: .seconds(30), waitingUpTo: .zero)
         }
         #expect(error?.code == .accessDenied)
-        #expect(error?.votes.first?.detail.contains("NOPERM") == true, "\(error?.description ?? "")")
+        #expect(error?.votes.first?.detail?.contains("NOPERM") == true, "\(error?.description ?? "")")
         #expect(!cluster.hasKey("other:r"))
         await redlock.shutdown()
     }

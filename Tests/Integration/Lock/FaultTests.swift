@@ -184,8 +184,8 @@ struct FaultTests {
         #expect(error?.votes[0].detail == "Connection refused")
         let answer = error?.votes.first { $0.kind == .errorReply }
         // The server chooses the words; from the second attempt on, a script asks.
-        #expect(answer?.detail.hasPrefix("ERR ") == true && answer?.detail.contains("nknown") == true)
-        #expect(answer?.detail.contains("args") == false)
+        #expect(answer?.detail?.hasPrefix("ERR ") == true && answer?.detail?.contains("nknown") == true)
+        #expect(answer?.detail?.contains("args") == false)
         await redlock.shutdown()
     }
 

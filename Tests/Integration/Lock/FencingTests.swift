@@ -91,7 +91,7 @@ struct FencingTests {
             try await redlock.acquire("r", ttl: .seconds(30), waitingUpTo: .zero)
         }
         #expect(error?.code == .unavailable)
-        let details = error?.votes.filter { $0.kind == .errorReply }.map(\.detail) ?? []
+        let details = error?.votes.filter { $0.kind == .errorReply }.compactMap(\.detail) ?? []
         #expect(
             details.contains(
                 "FENCING the key of the number holds no whole number below 6755399441055744; "
@@ -161,7 +161,7 @@ struct FencingTests {
                 try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .zero)
             }
             #expect(error?.code == .unavailable)
-            let details = error?.votes.filter { $0.kind == .errorReply }.map(\.detail) ?? []
+            let details = error?.votes.filter { $0.kind == .errorReply }.compactMap(\.detail) ?? []
             #expect(details.count == 2)
             #expect(details.allSatisfy { $0.hasPrefix("it reports the fencing counter \(number)") })
         }

@@ -145,7 +145,7 @@ struct StatusTests {
         let blind = try Redlock.forTest([url])
         let failure = try await blind.status(of: "lock:r").nodes[0].failure
         #expect(failure?.kind == .errorReply)
-        #expect(failure?.detail.contains("NOPERM") == true)
+        #expect(failure?.detail?.contains("NOPERM") == true)
         await blind.shutdown()
     }
 }

@@ -88,7 +88,7 @@ struct SQLFaultTests {
         let replica = await #expect(throws: RedlockError.self) {
             try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(2))
         }
-        #expect(replica?.votes.first?.detail.contains("replica") == true, "\(replica?.description ?? "")")
+        #expect(replica?.votes.first?.detail?.contains("replica") == true, "\(replica?.description ?? "")")
         primary.kill()
         try standby.promote()
         await events.wait(for: .nodeQuarantined)

@@ -140,7 +140,9 @@ extension Redlock {
 
     /// "granted", or the vote of the only node. It does not sit out a quarantine.
     func answer(ttl: Duration = .seconds(60)) async -> String {
-        @Sendable func text(_ votes: [NodeVote]?) -> String? { votes?.first.map { "\($0.kind.rawValue) \($0.detail)" } }
+        @Sendable func text(_ votes: [NodeVote]?) -> String? {
+            votes?.first.map { "\($0.kind.rawValue) \($0.detail ?? "")" }
+        }
         return await withTaskGroup(of: String?.self) { group in
             let events = events()
             group.addTask {
