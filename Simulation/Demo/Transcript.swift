@@ -60,7 +60,8 @@ final class Transcript: Sendable {
     }
 
     func show(_ event: Redlock.Event, of name: String) {
-        let left = event.remaining.map { Self.text($0) } ?? ""
+        let reason = event.reason ?? ""
+        let left = event.expiresIn.map { Self.text($0) } ?? ""
         switch event.kind {
         case .acquired: line(name, votes: votes(event), text: "ACQUIRED, valid for \(left)")
         case .renewed: line(name, votes: votes(event), text: "renewed, valid for \(left)")
@@ -68,11 +69,11 @@ final class Transcript: Sendable {
             if isNew(event, of: name) {
                 line(name, votes: votes(event), text: "renewal failed; retrying. Valid for \(left)")
             }
-        case .lost: line(name, votes: votes(event), text: "LOST, \(left) before the lease expires: \(event.reason)")
+        case .lost: line(name, votes: votes(event), text: "LOST, \(left) before the lease expires: \(reason)")
         case .released: line(name, votes: String(repeating: " ", count: nodes), text: "released")
-        case .refused: line(name, votes: votes(event), text: "REFUSED: \(event.reason)")
+        case .refused: line(name, votes: votes(event), text: "REFUSED: \(reason)")
         case .retry:
-            if isNew(event, of: name) { line(name, votes: votes(event), text: "retrying: \(event.reason)") }
+            if isNew(event, of: name) { line(name, votes: votes(event), text: "retrying: \(reason)") }
         default: break
         }
         if event.kind == .acquired || event.kind == .refused {
@@ -82,7 +83,8 @@ final class Transcript: Sendable {
 
     /// Whether the event differs from the last retry, so that a long wait takes one line.
     private func isNew(_ event: Redlock.Event, of name: String) -> Bool {
-        state.withLock { $0.lastRetry.updateValue(event.reason, forKey: name) != event.reason }
+        let reason = event.reason ?? ""
+        return state.withLock { $0.lastRetry.updateValue(reason, forKey: name) != reason }
     }
 
     static func text(_ duration: Duration) -> String {

@@ -149,16 +149,16 @@ private final class EventReporter: @unchecked Sendable {
             for contender in contenders { contender.reportRenewal(succeeded: event.kind == .renewed) }
         case .nodeQuarantined:
             guard let name = event.node, let node = nodes.firstIndex(where: { $0.contains(name) }),
-                let remaining = event.remaining
+                let remaining = event.quarantineEndsIn
             else { return }
             var report = ClientReport(.quarantined, at: MachineClock.now())
             report.value = report.at + remaining.nanoseconds
             report.other = Int64(node)
-            report.text = event.reason
+            report.text = event.reason ?? ""
             output.write(report)
         case .noProgress:
             var report = ClientReport(.noProgress, at: MachineClock.now())
-            report.text = event.reason
+            report.text = event.reason ?? ""
             output.write(report)
         case .repaired: output.write(ClientReport(.repaired, at: MachineClock.now()))
         default: break

@@ -3,6 +3,8 @@ internal import RedlockPlatform
 
 extension Redlock {
     /// Something that happened, for logs and metrics; see ``Redlock/events(bufferingNewest:)``.
+    ///
+    /// A property that does not apply to an event is nil, and ``votes`` is empty.
     public struct Event: Hashable, Sendable {
         /// The kinds of events. More may be added, so a `switch` over them needs a default.
         public struct Kind: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
@@ -23,23 +25,23 @@ extension Redlock {
             public static let attempt = Kind(rawValue: "attempt")
             /// A node voted on an attempt or a renewal. The vote is the only one in ``Event/votes``.
             public static let vote = Kind(rawValue: "vote")
-            /// The fencing token was too low, so the nodes are offered ``Event/fencingToken``. This takes another
+            /// The fencing token was too low, so the nodes are offered ``Event/proposedFencingToken``. This takes another
             /// round trip.
             public static let fencingTokenRaised = Kind(rawValue: "fencingTokenRaised")
-            /// An attempt failed and will be repeated.
+            /// An attempt failed and will be repeated in ``Event/retryIn`` at the latest.
             public static let retry = Kind(rawValue: "retry")
-            /// The lock was acquired. It is valid for ``Event/remaining``.
+            /// The lock was acquired. It is valid for ``Event/expiresIn``.
             public static let acquired = Kind(rawValue: "acquired")
             /// The caller got an error instead of a lock.
             public static let refused = Kind(rawValue: "refused")
-            /// The lease was renewed, automatically or by `extend`. It is valid for ``Event/remaining``.
+            /// The lease was renewed, automatically or by `extend`. It is valid for ``Event/expiresIn``.
             public static let renewed = Kind(rawValue: "renewed")
-            /// A renewal failed. The lease is still valid for ``Event/remaining``. A renewal that waits for slow nodes has not failed;
+            /// A renewal failed. The lease is still valid for ``Event/expiresIn``. A renewal that waits for slow nodes has not failed;
             /// ``nodeStalled`` reports those nodes.
             public static let renewalFailed = Kind(rawValue: "renewalFailed")
             /// A node that did not have the lease's key has it now. ``Event/node`` is its endpoint.
             public static let repaired = Kind(rawValue: "repaired")
-            /// The lease is lost, and its holder knows it. Its validity ends in ``Event/remaining``. A shutdown is no loss.
+            /// The lease is lost, and its holder knows it. Its validity ends in ``Event/expiresIn``. A shutdown is no loss.
             public static let lost = Kind(rawValue: "lost")
             /// The last reference to a lease went away before its release. It is not renewed any more, and its lock expires.
             public static let dropped = Kind(rawValue: "dropped")
@@ -48,14 +50,14 @@ extension Redlock {
             /// The lease has ended, but no quorum has confirmed its release. The client retries in the background. Until that succeeds
             /// or the TTL is over, other clients may find the lock held.
             public static let releaseFailed = Kind(rawValue: "releaseFailed")
-            /// An attempt at ``Event/run`` began in this process.
+            /// An attempt at ``Event/run`` began in this process. ``Event/runAttempt`` is its number.
             public static let runStarted = Kind(rawValue: "runStarted")
             /// The run is done. ``Event/code`` is `notRecorded` if too few nodes have recorded that.
             public static let runSucceeded = Kind(rawValue: "runSucceeded")
             /// An attempt at a run failed, or could not be recorded. ``Event/reason`` says why. If its process has died, the next
             /// holder of the job's lock reports it. ``Event/code`` is `attemptsExhausted` if it was the last attempt.
             public static let runFailed = Kind(rawValue: "runFailed")
-            /// This process waits for ``Event/remaining`` before it asks for a run that has failed.
+            /// This process waits for ``Event/retryIn`` before it asks for a run that has failed.
             public static let runDelayed = Kind(rawValue: "runDelayed")
             /// An attempt at a run was cancelled or shut down. Another process can take the run over.
             public static let runInterrupted = Kind(rawValue: "runInterrupted")
@@ -65,7 +67,7 @@ extension Redlock {
             /// A connection to a node was established.
             public static let nodeConnected = Kind(rawValue: "nodeConnected")
             /// A node is unavailable: its connection ended, or the first connection failed. The next try is in
-            /// ``Event/remaining``, and tries go on. Reported once until ``nodeConnected``, and again only if the
+            /// ``Event/retryIn``, and tries go on. Reported once until ``nodeConnected``, and again only if the
             /// kind of problem changes. ``Event/reason`` says which problem it is:
             ///
             /// - There is no answer at the address.
@@ -76,7 +78,7 @@ extension Redlock {
             public static let nodeStalled = Kind(rawValue: "nodeStalled")
             /// A slow node answers in time again. No answer was late for ten node timeouts.
             public static let nodeResponsive = Kind(rawValue: "nodeResponsive")
-            /// A node grants no new lock for ``Event/remaining``, because it may have lost locks that it granted.
+            /// A node grants no new lock for ``Event/quarantineEndsIn``, because it may have lost locks that it granted.
             /// ``Event/reason`` says why. See ``Configuration/quarantine`` and ``Configuration/watchesClocks``.
             public static let nodeQuarantined = Kind(rawValue: "nodeQuarantined")
             /// A node's clock has gained on this machine's, or a key has vanished from it. Holders renew or repair their keys.
@@ -111,15 +113,15 @@ extension Redlock {
         public let kind: Kind
         /// The resource; nil except in events about a lock.
         public var resource: Resource?
-        /// The number of the request, counted from 1 for each partition of a ``Redlock``; 0 except in events about a lock. All events of one
+        /// The number of the request, counted from 1 for each partition of a ``Redlock``; nil except in events about a lock. All events of one
         /// request, and of the lease that it becomes, have the same number.
-        public var request = 0
+        public var request: Int?
         /// The ``Lease/id`` in events about a lease, from `acquired` on. `redlock status` prints it too.
         public var lease: String?
         /// The name of the run, in events about a job.
         public var run: String?
-        /// The position in the queue, from 1: the next one. Another process counts with its first request. Only in ``Kind/queued``; else 0.
-        public var position = 0
+        /// The position in the queue, from 1: the next one. Another process counts with its first request. Only in ``Kind/queued``.
+        public var position: Int?
         /// The time since the request, in ``Kind/acquired``, ``Kind/retry`` and ``Kind/refused``.
         public var waited: Duration?
         /// The time since the grant, in ``Kind/released``, ``Kind/releaseFailed`` and ``Kind/lost``. A release counts when a quorum has confirmed it.
@@ -128,20 +130,28 @@ extension Redlock {
         public var node: String?
         /// The votes, if the event counted votes.
         public var votes: [NodeVote] = []
-        /// The number of the attempt, from 1; 0 if the event concerns none.
-        public var attempt = 0
-        /// The fencing token of an acquired lease, or the token that is offered to the nodes.
+        /// The number of the request's latest attempt to acquire the lock, from 1; nil if it was refused before its first attempt.
+        public var attempt: Int?
+        /// The number of the attempt at ``run``, from 1, counted over all processes.
+        public var runAttempt: Int?
+        /// The fencing token of the lease, in ``Kind/acquired``.
         public var fencingToken: Int64?
-        /// How long something lasts from now: a validity, a quarantine, or a pause before the next try.
-        public var remaining: Duration?
+        /// The token that is offered to the nodes, in ``Kind/fencingTokenRaised``.
+        public var proposedFencingToken: Int64?
+        /// The rest of the lease's validity, in ``Kind/acquired``, ``Kind/renewed``, ``Kind/renewalFailed`` and ``Kind/lost``. Zero or more.
+        public var expiresIn: Duration?
+        /// The time until the next try, in ``Kind/retry``, ``Kind/nodeDisconnected`` and ``Kind/runDelayed``. Zero or more.
+        public var retryIn: Duration?
+        /// The rest of the node's quarantine, in ``Kind/nodeQuarantined``. Zero or more.
+        public var quarantineEndsIn: Duration?
         /// How long this process did not run, at least, if that explains the event; nil in all other events. 50 ms or
         /// more.
         ///
         /// The process was stopped, starved or suspended. After a pause, ``votes`` has only the answers to commands that were
         /// sent after it. The other votes are `pending`.
         public var pause: Duration?
-        /// The reason in words; empty if there is nothing to say.
-        public var reason = ""
+        /// The reason in words, for people. Its wording may change, so programs read ``code`` and ``votes``.
+        public var reason: String?
         /// The code of the error, in ``Kind/retry``, ``Kind/refused``, ``Kind/renewalFailed``, ``Kind/lost`` and some events of runs; nil in all other
         /// events. It tells ordinary contention (`heldByAnother`) from an outage (`unavailable`).
         public var code: RedlockError.Code?
@@ -157,22 +167,25 @@ extension Redlock.Event: CustomStringConvertible {
     /// One line for a log.
     public var description: String {
         let subject = [kind.rawValue.inWords, resource.map { "'\($0)'" }, node].compactMap { $0 }
+        let fields: [(label: String, value: String?)] = [
+            ("run", run?.printable),
+            ("lease", lease?.printable),
+            ("position", position?.description),
+            ("attempt", attempt?.description),
+            ("attempt", runAttempt?.description),
+            ("token", fencingToken?.description),
+            ("token", proposedFencingToken?.description),
+            ("expires in", expiresIn?.millisecondsText),
+            ("retrying in", retryIn?.millisecondsText),
+            ("for", quarantineEndsIn?.millisecondsText),
+            ("waited", waited?.millisecondsText),
+            ("held for", held?.millisecondsText),
+        ]
         var parts = [subject.joined(separator: " ")]
-        if let run { parts.append("run \(run.printable)") }
-        if let lease { parts.append("lease \(lease.printable)") }
-        if position > 0 { parts.append("position \(position)") }
-        if attempt > 0 { parts.append("attempt \(attempt)") }
-        if let fencingToken { parts.append("token \(fencingToken)") }
-        if let remaining { parts.append("\(remainingLabel) \(remaining.millisecondsText)") }
-        if let waited { parts.append("waited \(waited.millisecondsText)") }
-        if let held { parts.append("held for \(held.millisecondsText)") }
+        parts += fields.compactMap { label, value in value.map { "\(label) \($0)" } }
         guard kind != .vote else { return (parts + votes.map(\.description)).joined(separator: ", ") }
-        return parts.joined(separator: ", ") + (reason.isEmpty ? "" : ": \(reason)") + votes.failuresText
-    }
-
-    private var remainingLabel: String {
-        if [.retry, .nodeDisconnected, .runDelayed].contains(kind) { return "retrying in" }
-        return kind == .nodeQuarantined ? "for" : "expires in"
+        let explanation = reason.map { ": \($0)" } ?? ""
+        return parts.joined(separator: ", ") + explanation + votes.failuresText
     }
 }
 

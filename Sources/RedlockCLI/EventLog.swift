@@ -58,7 +58,7 @@ struct EventLog: Sendable {
             logWarning(event)
         case .text:
             // Every vote, and every attempt of a long wait, would be too many lines.
-            let isRepetition = event.attempt > 1 && (event.kind == .attempt || event.kind == .retry)
+            let isRepetition = event.attempt != 1 && (event.kind == .attempt || event.kind == .retry)
             if event.kind != .vote, !isRepetition { Console.complain("redlock: \(event)") }
         case .json:
             var object = JSONObject(event: event.kind.rawValue)
@@ -67,14 +67,18 @@ struct EventLog: Sendable {
             object.add("run", value: event.run)
             if event.run != nil { object.add("code", value: event.code?.rawValue) }
             object.add("lease", value: event.lease)
-            if event.position > 0 { object.add("position", value: event.position) }
-            if event.attempt > 0 { object.add("attempt", value: event.attempt) }
+            object.add("position", value: event.position)
+            object.add("attempt", value: event.attempt)
+            object.add("run_attempt", value: event.runAttempt)
             object.add("fencing_token", value: event.fencingToken)
-            object.add("remaining_us", value: event.remaining?.microseconds)
+            object.add("proposed_fencing_token", value: event.proposedFencingToken)
+            object.add("expires_in_us", value: event.expiresIn?.microseconds)
+            object.add("retry_in_us", value: event.retryIn?.microseconds)
+            object.add("quarantine_ends_in_us", value: event.quarantineEndsIn?.microseconds)
             object.add("waited_us", value: event.waited?.microseconds)
             object.add("held_us", value: event.held?.microseconds)
             object.add("pause_us", value: event.pause?.microseconds)
-            if !event.reason.isEmpty { object.add("reason", value: event.reason) }
+            object.add("reason", value: event.reason)
             if !event.votes.isEmpty { object.add("votes", values: event.votes.map(\.json)) }
             Console.complain(object.text)
         }
@@ -83,25 +87,26 @@ struct EventLog: Sendable {
     /// Prints events that may end the command early.
     private func logWarning(_ event: Redlock.Event) {
         if let line = renewals.withLock({ $0.line(after: event, at: .now) }) { Console.complain("redlock: \(line)") }
+        let reason = event.reason ?? ""
         switch event.kind {
         case .acquired, .lost: isLost.withLock { $0 = event.kind == .lost }
         case .releaseFailed where !isLost.withLock({ $0 }):
             Console.complain(
-                "redlock: lock '\(event.resource ?? "")' may stay held until its TTL ends: \(event.reason)")
+                "redlock: lock '\(event.resource ?? "")' may stay held until its TTL ends: \(reason)")
         case .sameServer, .nodeEvicts, .nodeUnverified:
             // The set-up has a mistake, and is less safe than it seems.
-            if let node = event.node { Console.complain("redlock: \(node): \(event.reason)") }
+            if let node = event.node { Console.complain("redlock: \(node): \(reason)") }
         case .runFailed:
             let next =
                 event.code == .attemptsExhausted ? "no attempt is left" : "the run can be started again"
             Console.complain(
-                "redlock: attempt \(event.attempt) of run '\((event.run ?? "").excerpt())' failed: \(event.reason); \(next)"
+                "redlock: attempt \(event.runAttempt ?? 1) of run '\((event.run ?? "").excerpt())' failed: \(reason); \(next)"
             )
         case .runDelayed:
             Console.complain(
-                "redlock: the previous attempt has failed; retrying in \(LockStatus.seconds(event.remaining ?? .zero))")
-        case .runSkipped: Console.complain("redlock: skipped run \(event.run ?? ""): \(event.reason)")
-        case .noProgress: Console.complain("redlock: \(event.reason)")
+                "redlock: the previous attempt has failed; retrying in \(LockStatus.seconds(event.retryIn ?? .zero))")
+        case .runSkipped: Console.complain("redlock: skipped run \(event.run ?? ""): \(reason)")
+        case .noProgress: Console.complain("redlock: \(reason)")
         default: break
         }
     }

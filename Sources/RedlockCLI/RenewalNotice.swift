@@ -16,7 +16,7 @@ struct RenewalNotice {
         switch event.kind {
         case .acquired, .renewed:
             let hasRecovered = hasWarned && event.kind == .renewed
-            lease = (resource, now + (event.remaining ?? .zero))
+            lease = (resource, now + (event.expiresIn ?? .zero))
             hasWarned = false
             return hasRecovered ? "renewals of lock '\(resource)' work again" : nil
         case .renewalFailed where !hasWarned:

@@ -86,6 +86,6 @@ struct WaitNotice: Sendable {
     private mutating func text(at now: ContinuousClock.Instant) -> String {
         printed = (cause, now)
         guard let refusal else { return "no quorum of nodes has answered" }
-        return refusal.reason + refusal.votes.failuresText
+        return (refusal.reason ?? "") + refusal.votes.failuresText
     }
 }

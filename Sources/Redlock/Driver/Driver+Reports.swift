@@ -52,7 +52,7 @@ extension Driver {
             event?.votes = [nodeVote(vote, of: node)]
         case .raised(let lock, let number, _):
             event = about(.fencingTokenRaised, lock)
-            event?.fencingToken = number
+            event?.proposedFencingToken = number
         case .queued(let lock, let position):
             event = about(.queued, lock)
             event?.position = position
@@ -60,8 +60,8 @@ extension Driver {
             event = about(retryAt == nil ? .refused : .retry, lock)
             event?.votes = votes(of: refusal)
             event?.pause = refusal.pause.map { Duration($0) }
-            event?.attempt = refusal.attempts
-            event?.remaining = retryAt.map(until)
+            event?.attempt = refusal.attempts > 0 ? refusal.attempts : nil
+            event?.retryIn = retryAt.map(until)
             event?.waited = Duration(waited)
             event?.reason = refusal.message
             event?.code = refusal.reason.code
@@ -71,13 +71,13 @@ extension Driver {
             event?.waited = Duration(waited)
             event?.attempt = grant.attempts
             event?.fencingToken = grant.fencingToken
-            event?.remaining = until(grant.validUntil)
+            event?.expiresIn = until(grant.validUntil)
         case .extended(let lock, let validUntil, let votes):
             event = about(.renewed, lock, votes)
-            event?.remaining = until(validUntil)
+            event?.expiresIn = until(validUntil)
         case .notExtended(let lock, let refusal):
             event = about(.renewalFailed, lock, refusal.votes, after: refusal.pause)
-            event?.remaining = callers[lock]?.lease.map { until($0.validUntil) }
+            event?.expiresIn = callers[lock]?.lease.map { until($0.validUntil) }
             event?.reason = refusal.message
             event?.code = refusal.reason.code
         case .repaired(let lock, let node):
@@ -86,7 +86,7 @@ extension Driver {
         case .lost(let lock, let loss, let held):
             event = about(.lost, lock, loss.votes, after: loss.pause)
             event?.held = Duration(held)
-            event?.remaining = until(loss.validUntil)
+            event?.expiresIn = until(loss.validUntil)
             event?.reason = loss.message
             event?.code = .lost
         case .released(let lock, let held):
@@ -100,7 +100,7 @@ extension Driver {
             event = about(.nodeConnected, node: node)
         case .disconnected(let node, let reason, let retryAt):
             event = about(.nodeDisconnected, node: node)
-            event?.remaining = until(retryAt)
+            event?.retryIn = until(retryAt)
             event?.reason = reason
         case .stalled(let node):
             event = about(.nodeStalled, node: node)
@@ -108,7 +108,7 @@ extension Driver {
             event = about(.nodeResponsive, node: node)
         case .quarantined(let node, let quarantine):
             event = about(.nodeQuarantined, node: node)
-            event?.remaining = until(quarantine.until)
+            event?.quarantineEndsIn = until(quarantine.until)
             event?.reason = quarantine.message
         case .quarantineOver(let node):
             event = about(.nodeQuarantineEnded, node: node)

@@ -127,7 +127,7 @@ extension JobHolder {
         case .succeeded:
             event = Redlock.Event(kind: .runSucceeded)
             event.code = error?.code
-            event.reason = error?.message ?? ""
+            event.reason = error?.message
         case .failed(let reason, _):
             event = Redlock.Event(kind: .runFailed)
             event.reason = reason
@@ -135,7 +135,7 @@ extension JobHolder {
         }
         event.resource = lease.resource
         event.run = attempt.run.name
-        event.attempt = attempt.number
+        event.runAttempt = attempt.number
         event.lease = attempt.holder.lease
         lease.driver.observe(event)
     }

@@ -30,7 +30,7 @@ extension Redlock {
                 var event = Event(kind: .runDelayed)
                 event.resource = request.resource
                 event.run = request.run.name
-                event.remaining = .milliseconds(milliseconds)
+                event.retryIn = .milliseconds(milliseconds)
                 driver.observe(event)
                 await Pause(until: driver.clock.now() + .milliseconds(milliseconds)).wait(on: driver)
             } catch let error as RedlockError {

@@ -48,6 +48,26 @@ struct ObserverTests {
         await redlock.shutdown()
     }
 
+    @Test("an event has only the fields that apply to it")
+    func absentFields() async throws {
+        let redlock = try Redlock(nodes: InMemoryNodes(1, clock: ManualClock()))
+        let stream = redlock.events()
+        try await redlock.once("job", run: "1") { _ in }
+        let lease = try await redlock.acquire("r", waitingUpTo: .zero)
+        #expect(try await redlock.tryAcquire("r") == nil)
+        await lease.release()
+        await redlock.shutdown()
+        let events: [Redlock.Event] = await stream.reduce(into: []) { $0.append($1) }
+        func kinds<Value>(with field: (Redlock.Event) -> Value?) -> Set<Redlock.Event.Kind> {
+            Set(events.filter { field($0) != nil }.map(\.kind))
+        }
+        #expect(kinds(with: \.attempt) == [.attempt, .acquired])
+        #expect(kinds(with: \.runAttempt) == [.runStarted, .runSucceeded])
+        #expect(kinds(with: \.expiresIn) == [.acquired])
+        #expect(kinds(with: \.reason) == [.refused])
+        #expect(!kinds(with: \.request).contains(.nodeConnected))
+    }
+
     @Test("an event stream buffers for a slow reader, counts dropped events, and ends at shutdown")
     func slowReader() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(1))

@@ -52,7 +52,7 @@ struct JobRetryTests {
         await clock.advance(by: .seconds(1_400))
         let pauses = starts.withLock { zip($0.dropFirst(), $0).map { $0 - $1 } }
         #expect(pauses == [2, 4, 8, 16, 32, 64, 128, 256, 360, 360])
-        #expect(reported(.runDelayed).map(\.remaining) == pauses.map { Duration.seconds($0) })
+        #expect(reported(.runDelayed).map(\.retryIn) == pauses.map { Duration.seconds($0) })
         await instance.stop()
     }
 
@@ -65,7 +65,7 @@ struct JobRetryTests {
         #expect(reported(.runStarted).isEmpty)
         for node in nodes { node.start() }
         await clock.advance(by: .seconds(60))
-        #expect(reported(.runSucceeded).map(\.attempt) == [1])
+        #expect(reported(.runSucceeded).map(\.runAttempt) == [1])
         await instance.stop()
     }
 
@@ -81,7 +81,7 @@ struct JobRetryTests {
         #expect(reported(.runFailed).isEmpty)
         await clock.advance(by: .seconds(30))
         #expect(reported(.runFailed).map(\.code) == [.unavailable])
-        #expect(reported(.runSucceeded).map(\.attempt) == [1])
+        #expect(reported(.runSucceeded).map(\.runAttempt) == [1])
         await instance.stop()
     }
 
@@ -133,7 +133,7 @@ struct JobRetryTests {
             throw Broken()
         }
         await clock.advance(by: .seconds(1_500))
-        #expect(reported(.runDelayed).map(\.remaining) == [10, 20, 40, 80, 160, 320].map { Duration.seconds($0) })
+        #expect(reported(.runDelayed).map(\.retryIn) == [10, 20, 40, 80, 160, 320].map { Duration.seconds($0) })
         #expect(reported(.runFailed).last?.code == .attemptsExhausted)
         await instance.stop()
     }

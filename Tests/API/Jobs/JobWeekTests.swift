@@ -58,8 +58,8 @@ struct JobWeekTests {
     private func check(runs: [String]) {
         let events = events.withLock { $0 }
         let eventsOfRun = Dictionary(grouping: events, by: \.run)
-        let skipped = events.filter { $0.kind == .runSkipped && $0.reason.contains("continues with") }.map {
-            ($0.run ?? "")..<String($0.reason.suffix(runs[0].count))
+        let skipped = events.filter { $0.kind == .runSkipped && $0.reason?.contains("continues with") == true }.map {
+            ($0.run ?? "")..<String(($0.reason ?? "").suffix(runs[0].count))
         }
         for run in runs {
             let kinds = eventsOfRun[run, default: []].map(\.kind)
@@ -71,6 +71,7 @@ struct JobWeekTests {
                     || skipped.contains { $0.contains(run) }, "\(run): \(kinds)")
         }
         #expect(events.count { $0.kind == .runSucceeded } > runs.count * 3 / 4)
-        #expect(Set(events.map(\.kind)).count == 6 && events.contains { $0.reason.contains("its process died") })
+        #expect(
+            Set(events.map(\.kind)).count == 6 && events.contains { $0.reason?.contains("its process died") == true })
     }
 }

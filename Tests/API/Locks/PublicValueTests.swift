@@ -24,11 +24,11 @@ struct PublicValueTests {
     func event() {
         var event = Redlock.Event(kind: .lost)
         event.resource = "invoice:42"
-        event.remaining = .milliseconds(980)
+        event.expiresIn = .milliseconds(980)
         event.reason = "the lease was not extended"
         var same = Redlock.Event(kind: .lost)
         same.resource = "invoice:42"
-        same.remaining = .milliseconds(980)
+        same.expiresIn = .milliseconds(980)
         #expect(event != same)
         same.reason = event.reason
         #expect(event == same)

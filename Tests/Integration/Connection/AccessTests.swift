@@ -63,7 +63,7 @@ struct AccessTests {
         let task = Task {
             await (try waiter.acquire("lock:w", ttl: .seconds(60), waitingUpTo: .seconds(3_000))).release()
         }
-        await events.wait { $0.kind == .retry && $0.attempt >= 2 }
+        await events.wait { $0.kind == .retry && ($0.attempt ?? 0) >= 2 }
         await lease.release()
         _ = try await (next.value, task.value)
         await holder.shutdown()

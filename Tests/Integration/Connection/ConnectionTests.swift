@@ -74,7 +74,7 @@ struct ConnectionTests {
         }
         node.command("ACL", "SETUSER", "bob", ">secret1")
         try await eventually("it is connected again") { events.events.count { $0.kind == .nodeConnected } == 2 }
-        let told = events.events.filter { $0.kind == .nodeDisconnected }.map(\.reason)
+        let told = events.events.filter { $0.kind == .nodeDisconnected }.compactMap(\.reason)
         #expect(told.count == 2)
         #expect(told.last?.hasPrefix("AUTH: WRONGPASS") == true)
         await redlock.shutdown()

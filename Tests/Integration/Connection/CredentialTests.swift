@@ -68,7 +68,7 @@ struct CredentialTests {
         await events.nodesConnected(1)
         Self.setPassword("new", on: cluster.nodes[0])
         cluster.nodes[0].command("CLIENT", "KILL", "USER", "app")
-        await events.wait { $0.reason.contains("WRONGPASS") }
+        await events.wait { $0.reason?.contains("WRONGPASS") == true }
         try await redlock.withLock("resource", waitingUpTo: .zero) { _ in }
         await redlock.shutdown()
     }
@@ -176,7 +176,7 @@ struct CredentialTests {
                 return nil
             }
         }
-        await events.wait { $0.reason.contains("waiting for its credentials") }
+        await events.wait { $0.reason?.contains("waiting for its credentials") == true }
         #expect(calls.withLock { $0 } == 1)
         opener.finish()
         await events.nodesConnected(1)

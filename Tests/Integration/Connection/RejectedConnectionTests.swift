@@ -24,7 +24,7 @@ struct RejectedConnectionTests {
         }
         await redlock.shutdown()
         #expect([.unavailable, .accessDenied].contains(error?.code))
-        let reasons = events.events.filter { $0.kind == .nodeDisconnected }.map(\.reason)
+        let reasons = events.events.filter { $0.kind == .nodeDisconnected }.compactMap(\.reason)
         return (try #require(error?.votes.first), try #require(reasons.first))
     }
 
@@ -118,7 +118,9 @@ struct RejectedConnectionTests {
         let first = try #require(error?.votes.first { $0.kind != .sameServer }).node
         #expect(aliases.allSatisfy { $0.detail == "the same server as \(first)" })
         #expect(
-            told.allSatisfy { $0.reason.hasPrefix("it is the same server as \(first), so its vote does not count") })
+            told.allSatisfy {
+                $0.reason?.hasPrefix("it is the same server as \(first), so its vote does not count") == true
+            })
         await redlock.shutdown()
 
         // With enough other servers, an extra name does no harm.

@@ -109,7 +109,7 @@ struct FaultTests {
         // Only once, because the next attempt would use a script, and the server answers that without the invalid
         // bytes. The test does not check that the lease is valid: on a busy machine it may have expired by now.
         let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
-        await events.wait { $0.kind == .nodeDisconnected && $0.reason.hasPrefix("protocol error") }
+        await events.wait { $0.kind == .nodeDisconnected && $0.reason?.hasPrefix("protocol error") == true }
         withExtendedLifetime((server, lease)) {}
     }
 

@@ -61,7 +61,7 @@ struct HolderTests {
         let (_, clients, events) = try await look(
             cluster, urls: ["redis://u:p@127.0.0.1:\(cluster.nodes[0].port)"], .process)
         #expect(!clients.contains("name=redlock"))
-        #expect(!events.contains { $0.reason.contains("CLIENT") })
+        #expect(!events.contains { $0.reason?.contains("CLIENT") == true })
     }
 
     @Test(

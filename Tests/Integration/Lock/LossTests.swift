@@ -43,8 +43,8 @@ struct LossTests {
         let loss = await lease.waitForLoss()
         #expect(loss?.code == .lost)
         let told = events.events.first { $0.kind == .lost }
-        #expect(told?.remaining ?? .zero > .milliseconds(3_900))
-        #expect(told?.remaining ?? .zero <= .seconds(4))
+        #expect(told?.expiresIn ?? .zero > .milliseconds(3_900))
+        #expect(told?.expiresIn ?? .zero <= .seconds(4))
         let error = await #expect(throws: RedlockError.self) { try await lease.extend() }
         #expect([.lost, .expired].contains(error?.code))
         await lease.release()

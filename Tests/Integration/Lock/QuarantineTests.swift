@@ -144,7 +144,9 @@ struct QuarantineTests {
     func endless() async throws {
         let server = try HostileServer(.says(info: String(repeating: "x", count: 300_000)))
         let (redlock, events) = try Redlock.observed([server.url])
-        await events.wait { $0.kind == .nodeDisconnected && $0.reason.contains("a reply of more than 65536 bytes") }
+        await events.wait {
+            $0.kind == .nodeDisconnected && $0.reason?.contains("a reply of more than 65536 bytes") == true
+        }
         #expect(await redlock.answer().hasPrefix("unreachable"))
         await redlock.shutdown()
     }

@@ -27,7 +27,7 @@ struct WaitingTests {
         try await eventually("somebody is subscribed") {
             nodes.allSatisfy { $0.subscribers(to: "resource") ?? 1 == 1 }
         }
-        await events.wait { $0.kind == .retry && $0.attempt >= 2 }
+        await events.wait { $0.kind == .retry && ($0.attempt ?? 0) >= 2 }
     }
 
     /// Whether an attempt was refused although a node granted it.
@@ -78,7 +78,7 @@ struct WaitingTests {
             #expect(error?.votes.allSatisfy { $0.detail == "this process holds the lock itself" } == true)
         }
         let refusal = events.events.last { $0.kind == .refused }
-        #expect(refusal?.reason.contains("this process") == true)
+        #expect(refusal?.reason?.contains("this process") == true)
 
         // A second coordinator counts as another process.
         let (other, _) = try nodes.observed()
@@ -281,7 +281,7 @@ struct WaitingTests {
         for _ in 1...2 {
             let held = try await holder.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(60))
             let task = Task { try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: Self.wait) }
-            await events.wait { $0.kind == .notificationsDenied && $0.reason.contains("NOPERM") }
+            await events.wait { $0.kind == .notificationsDenied && $0.reason?.contains("NOPERM") == true }
             await held.release()
             await (try task.value).release()
         }

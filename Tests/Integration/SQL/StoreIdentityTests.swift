@@ -260,7 +260,7 @@ struct EtcdIdentityTests {
         await redlock.shutdown()
         let other = try await EtcdServer.start()
         let (mixed, news) = try Redlock.observed(["\(members[0].url),\(other.name)"])
-        await news.wait { $0.reason.contains("different clusters") }
+        await news.wait { $0.reason?.contains("different clusters") == true }
         await mixed.shutdown()
     }
 
@@ -281,7 +281,9 @@ struct EtcdIdentityTests {
             }
             member.resume()
         }
-        #expect(!events.events.contains { $0.reason.contains("silence timeout") }, "it left within the node timeout")
+        #expect(
+            !events.events.contains { $0.reason?.contains("silence timeout") == true },
+            "it left within the node timeout")
         await lease.release()
         await redlock.shutdown()
     }

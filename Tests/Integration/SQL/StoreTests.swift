@@ -260,7 +260,9 @@ struct SQLNodeTests {
         // Nothing announces this release.
         try server.administrate("BEGIN; \(Self.release); PREPARE TRANSACTION 'release'")
         async let lease = redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(3_000))
-        try await eventually("it keeps asking") { events.events.contains { $0.kind == .retry && $0.attempt >= 5 } }
+        try await eventually("it keeps asking") {
+            events.events.contains { $0.kind == .retry && ($0.attempt ?? 0) >= 5 }
+        }
         try server.administrate("COMMIT PREPARED 'release'")
         try await lease.release()
         await redlock.shutdown()

@@ -99,7 +99,9 @@ struct TLSTests {
         var tls = scene.tls
         (tls.certificate, tls.key) = (bad.certificate, bad.key)
         let (redlock, events) = try Redlock.observed([url]) { $0.tls = tls }
-        await events.wait { $0.kind == .nodeDisconnected && $0.reason.contains("refuses this client's certificate") }
+        await events.wait {
+            $0.kind == .nodeDisconnected && $0.reason?.contains("refuses this client's certificate") == true
+        }
         // Replaced at its place: no restart.
         #expect(unsafe rename(good.key, bad.key) == 0 && rename(good.certificate, bad.certificate) == 0)
         await events.nodesConnected(1)

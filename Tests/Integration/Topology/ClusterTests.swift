@@ -147,7 +147,7 @@ struct ClusterTests {
                 "CLUSTER", "DELSLOTS", "\(KeySpace(prefix: Array("{redlock}".utf8)).slot)")
         }
         async let _ = redlock.withLock("r", waitingUpTo: .zero) { _ in }
-        await events.wait { $0.kind == .nodeDisconnected && $0.reason.contains(reply) }
+        await events.wait { $0.kind == .nodeDisconnected && $0.reason?.contains(reply) == true }
         await redlock.shutdown()
     }
 

@@ -54,7 +54,7 @@ struct SentinelTests {
         await events.nodesConnected(1)
         try await onOwnThread { try set.failOver() }
         await events.wait(for: .nodeDisconnected)
-        #expect(events.events.contains { $0.reason.contains("as the new primary") })
+        #expect(events.events.contains { $0.reason?.contains("as the new primary") == true })
         await redlock.shutdown()
     }
 
