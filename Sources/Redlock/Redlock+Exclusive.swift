@@ -21,7 +21,7 @@ extension Redlock {
     /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled before it had the lock; or ``RedlockError``.
     ///   With the codes `lost` and `shutDown`, `body` may have run, in part or whole. It has not begun with `heldByAnother`,
     ///   `unavailable` (too few nodes answer), `expired` (they answered too late), `accessDenied`, `alreadyHeld` (by this task) or
-    ///   `invalidArgument`.
+    ///   `invalidArgument`, unless `body` itself threw that error for another lock.
     public func withLock<Value>(
         _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL, waitingUpTo wait: Duration,
         reentrant: Bool = false,

@@ -9,6 +9,12 @@ func report(named name: String = "") async throws {}
 func transfer() async throws {}
 func write() async throws {}
 
+let database = Database()
+
+struct Database {
+    func withTransaction(_ body: () async throws -> Void) async throws {}
+}
+
 struct Vault {
     func token(for node: String) async throws -> String { "" }
 }
