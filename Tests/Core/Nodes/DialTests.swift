@@ -1,8 +1,9 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite("Dials that hang")
+@Suite("Dials that hang", .throttled(.computation))
 struct DialTests {
     private func answerOldest(_ script: Script) {
         script.handle(.connected(node: 0, script.openDials(0)[0], script.handshake(of: 0)))
