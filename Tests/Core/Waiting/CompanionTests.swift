@@ -2,7 +2,7 @@ import Testing
 
 @testable import RedlockCore
 
-@Suite("Readers and permits of one process")
+@Suite("Readers and permits of one process", .throttled)
 struct CompanionTests {
     private let held = Answer.refused(milliseconds: 60_000, owner: OwnerID(number: 7))
 
