@@ -52,18 +52,16 @@ extension StoredKeys {
     private mutating func release(_ command: Command, resources: [Int], at wall: Int64) -> (
         answer: Answer, effect: Effect
     ) {
-        let deleted = resources.map { resource in
-            held(resource).flatMap { $0.ownerID == command.ownerID && $0.form == .lock ? $0 : nil }
-        }
-        let first = deleted.compactMap(\.self).first
-        var command = command
-        // All names were free on this node, so a request for several has no queue to wait in.
-        if resources.count > 1, first != nil { command.entry?.milliseconds = 0 }
-        for (resource, entry) in zip(resources, deleted) {
+        var deleted: Entry?
+        for resource in resources {
+            let entry = held(resource).flatMap {
+                $0.ownerID == command.ownerID && $0.form == .lock ? $0 : nil
+            }
             if entry != nil { forget(resource) }
+            deleted = deleted ?? entry
             afterRelease(command, resource: resource, isDeleted: entry != nil, at: wall)
         }
-        return first.map { (.released, .deleted($0)) } ?? (.missing, .nothing)
+        return deleted.map { (.released, .deleted($0)) } ?? (.missing, .nothing)
     }
 
     private mutating func acquire(

@@ -267,5 +267,7 @@ extension LockSession {
     }
 
     /// Notes that a node may be free. Returns whether to ask all nodes again.
-    mutating func receiveNotification(from node: Int) -> Bool { refusals.receiveNotification(from: node, for: machine) }
+    mutating func receiveNotification(from node: Int, isTurn: Bool) -> Bool {
+        refusals.receiveNotification(from: node, isTurn: isTurn, for: machine)
+    }
 }

@@ -156,7 +156,9 @@ extension Requests {
                 Backlog.staggerFirstRenewal(of: &locks[index].machine, group: index / groupSize)
             }
             waiting.recordGrant(index, at: effects.context)
-        case .refused(let refusal): waiting.recordRefusal(index, refusal: refusal)
+        case .refused(let refusal):
+            // A companion leaves at once, because a grant to the head would admit it again.
+            if waiting.recordRefusal(index, refusal: refusal) { waiting.leave(index) }
         case .retry(let refusal):
             permits.giveBack(index)
             if waiting.recordRefusal(index, refusal: refusal) {
@@ -263,7 +265,7 @@ extension Requests {
             for head in waiting.heads(listeningTo: name) {
                 switch message {
                 case .turn(let order) where order != locks[head].queue?.entry.order: break
-                case .turn, .free: notify(head, by: node, effects: &effects)
+                case .turn, .free: notify(head, by: node, isTurn: message != .free, effects: &effects)
                 }
             }
         }
@@ -286,8 +288,10 @@ extension Requests {
         }
     }
 
-    private mutating func notify(_ index: Int, by node: Int, effects: inout Effects) {
-        if locks[index].receiveNotification(from: node), !backlog.hasAttempt(index) { tryNow(index, effects: &effects) }
+    private mutating func notify(_ index: Int, by node: Int, isTurn: Bool = false, effects: inout Effects) {
+        if locks[index].receiveNotification(from: node, isTurn: isTurn), !backlog.hasAttempt(index) {
+            tryNow(index, effects: &effects)
+        }
     }
 }
 

@@ -15,12 +15,14 @@ struct Companions: Sendable {
     private var permitWindow = Limits.permits
 
     /// Whether one more request may ask beside a head that wants this.
-    func haveRoom(for want: Want) -> Bool {
+    ///
+    /// - Parameter isOverdue: Whether this is its last chance. It would otherwise be refused although permits may be free.
+    func haveRoom(for want: Want, isOverdue: Bool) -> Bool {
         let limit =
             switch want {
             case .whole: 1
             case .share: Int.max
-            case .permit(let count): min(Int(count), permitWindow)
+            case .permit(let count): isOverdue ? Int(count) : min(Int(count), permitWindow)
             }
         return !isRefused && asking.count + 1 < limit
     }

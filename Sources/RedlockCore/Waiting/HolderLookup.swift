@@ -20,7 +20,7 @@ extension KeyReport {
     /// The holder that keeps a request out. Readers, and holders of permits, count as one.
     fileprivate func holder(excluding mode: Mode) -> StoredValue? {
         guard case .sharedHolders(let want, _) = value else { return value?.holders.first }
-        let hasRoom = want == Want(mode) && holderCount < want.permits ?? .max
+        let hasRoom = want.canShare(with: Want(mode)) && holderCount < Want(mode).permits ?? .max
         return hasRoom ? nil : .sharedHolders(want, [])
     }
 }

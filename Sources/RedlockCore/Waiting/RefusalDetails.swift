@@ -43,7 +43,7 @@ struct RefusalDetails: Sendable {
 extension RefusalDetails {
     /// Decides whether another attempt follows, and marks the refusal if its votes were split.
     ///
-    /// Split votes are repeated even after the deadline. If they stay split, the refusal becomes `unavailable`.
+    /// Split votes are repeated even after the deadline, for the ``Policy/quorumWait`` at most. If they stay split, the refusal becomes `unavailable`.
     mutating func decideRetry(
         of attempt: Attempt, for request: AcquireRequest, interruptedUntil: Instant, marking refusal: inout Refusal,
         at context: borrowing Context
@@ -52,12 +52,16 @@ extension RefusalDetails {
             refusal.reason == .heldByAnother && !obstacles.areConclusive(attempt.tally, quorum: context.policy.quorum)
         splits = isSplit ? min(splits + 1, Limits.splitVotes) : 0
         let hasAttempts = request.maximumAttempts.map { attempt.number < $0 } ?? true
-        if isSplit, hasAttempts, splits < Limits.splitVotes {
+        if isSplit, hasAttempts, splits < Limits.splitVotes, context.now < request.deadline + context.policy.quorumWait
+        {
             refusal.isSplit = true
             return true
         }
-        // If its only attempt was a plain SET, the request cannot know better.
-        if isSplit, areExplained {
+        if obstacles.haveQuorum(context.policy.quorum) {
+            // A search for a free permit that has only met holders is no outage.
+            splits = 0
+        } else if isSplit, areExplained {
+            // If its only attempt was a plain SET, the request cannot know better.
             refusal.isSplit = true
             refusal.reason = .unavailable
         }
@@ -80,6 +84,8 @@ extension RefusalDetails {
             return now + min(delay, fallback)
         }
         guard !refusal.isSplit else {
+            // This permit has a holder, and another is free. After a pause, that would no longer be known.
+            if obstacles.haveQuorum(context.policy.quorum) { return now }
             return now
                 + Rules.splitDelay(after: splits, roundTrip: now - attempt.start, atMost: fallback, random: random)
         }
@@ -96,9 +102,11 @@ extension RefusalDetails {
     ///
     /// Only the nodes that blocked the last attempt count. Otherwise waiters would wake each other by
     /// releasing their failed attempts on the nodes that the holder lacks.
-    mutating func receiveNotification(from node: Int, for machine: borrowing LockMachine) -> Bool {
+    ///
+    /// - Parameter isTurn: Whether the node keeps the lock for this request. That also ends a pause after split votes.
+    mutating func receiveNotification(from node: Int, isTurn: Bool, for machine: borrowing LockMachine) -> Bool {
         if machine.isAcquiring { notified.insert(node) }
-        return machine.state == .idle && awaited.contains(node)
+        return machine.state == .idle && (awaited.contains(node) || isTurn && splits > 0)
     }
 
     /// The permits among which the next attempt chooses.

@@ -108,7 +108,8 @@ extension Waiting {
     private mutating func admitCompanions(_ entry: Int) {
         guard let head = contentions[entry].head else { return }
         while let next = contentions[entry].companions.candidate, wants[next] == wants[head],
-            contentions[entry].companions.haveRoom(for: wants[head])
+            contentions[entry].companions.haveRoom(
+                for: wants[head], isOverdue: contentions[entry].overdue.contains(next))
         {
             contentions[entry].companions.candidate = contentions[entry].queue.next(after: next)
             contentions[entry].overdue.remove(next)

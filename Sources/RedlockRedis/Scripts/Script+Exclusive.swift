@@ -78,10 +78,6 @@ extension Script {
         end
 
         \(queueHelpers)
-        -- All names were free on this node, so a request for several has no queue to wait in.
-        if count > 1 and result == 1 then
-            request.lifetime = 0
-        end
         for index = 1, count do
             afterRelease(KEYS[index], KEYS[count + index], deleted[index])
         end

@@ -1,8 +1,9 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCore
 
-@Suite("Readers and permits of one process", .throttled)
+@Suite("Readers and permits of one process", .throttled(.computation))
 struct CompanionTests {
     private let held = Answer.refused(milliseconds: 60_000, owner: OwnerID(number: 7))
 
@@ -97,6 +98,35 @@ struct CompanionTests {
             script.advance(by: .milliseconds(400))
             for _ in 1...2 { script.refuseAll { _ in .granted } }
             #expect(readers.allSatisfy(script.wasGranted))
+        }
+    }
+
+    @Test("A request that does not wait gets its try, although the semaphore was full")
+    func overdueAfterFull() {
+        play(nodes: 1) { script in
+            request(3, .permit(0, of: 16), script)
+            script.refuseAll { _ in held }
+            awaitAttempt(script)
+            script.reply(0, .granted)
+            let late = script.acquire(mode: .permit(0, of: 16))
+            for _ in 1...2 { script.refuseAll { _ in .granted } }
+            #expect(script.wasGranted(late))
+        }
+    }
+
+    @Test(
+        "A search for a free permit has no pauses, and ends as held after ten tries or 5 s",
+        arguments: [(0, 10), (2_000, 3)])
+    func search(milliseconds: Int64, attempts: Int) {
+        play(nodes: 1) { script in
+            let lock = script.acquire(mode: .permit(0, of: 64))
+            let taken = Answer.refused(
+                .permitTaken(free: Array(repeating: true, count: 64)), milliseconds: 9_000, owner: OwnerID(number: 7))
+            for _ in 1...attempts {
+                script.pause(for: .milliseconds(milliseconds))
+                script.refuseAll { _ in taken }
+            }
+            #expect(script.refusal(of: lock)?.reason == .heldByAnother && script.asked[0] == attempts)
         }
     }
 }

@@ -489,4 +489,19 @@ struct WaitingTests {
             #expect(script.wasGranted(lock) == isForeign)
         }
     }
+
+    @Test("Its turn on any node ends a request's pause after split votes")
+    func turnAfterSplit() throws {
+        try play { script in
+            script.acquire(wait: .seconds(60))
+            for _ in 1...3 {
+                script.pause(for: .milliseconds(100))
+                script.refuseAll { .refused(milliseconds: 60_000, owner: OwnerID(number: UInt64($0))) }
+            }
+            script.listening(0, confirming: false)
+            let before = script.asked[0]
+            script.tell(0, .turn(try #require(script.lastAcquire?.entry?.order)))
+            #expect(script.asked[0] == before + 1)
+        }
+    }
 }

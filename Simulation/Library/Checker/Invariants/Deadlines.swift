@@ -46,6 +46,10 @@ struct Deadlines: Monitor {
             max((client.beganOnClock - deadline).count + options.longestDial, 0) + longestInterruption(in: run)
         // Votes wait for a confirmation that is under way, and for another if that one took too long to count.
         if options.toleratesAmnesia, run.anyFault.last >= 0 { bound += 2 * options.longestDial }
+        let late = (run.time(of: caller.client) - deadline).count
+        // On a slow link, a dial and an attempt take longer than their timeouts.
+        bound += 4 * options.roundTrip
+        guard late > bound else { return }
         // Split votes are repeated after the deadline. Each attempt may wait for capacity, and is followed by a pause. An earlier
         // caller of the same process may be in such a pause already. Grants to other callers excuse nothing.
         let lateAttempts = run.attempts.reversed().prefix { $0.start >= dueAt }.count {
@@ -57,7 +61,6 @@ struct Deadlines: Monitor {
         }
         bound += 8 * options.nodeTimeout * (repeats + 1) + 10 * Format.millisecond
         bound += options.fallbackDelay(of: caller.client) * (repeats + (isQueued ? 1 : 0))
-        let late = (run.time(of: caller.client) - deadline).count
         findings.expect(
             late <= bound, .answers,
             else: "\(client: caller.client) was answered \(Format.length(late)) after the deadline of its request")
