@@ -61,6 +61,12 @@ extension Script {
     /// - Returns 1 if a key was deleted, and 0 if not.
     package static let release = Script(
         """
+        -- Most locks have no waiter. Their release comes first, because each call defines the helpers anew.
+        local nobodyWaits = #KEYS == 2 and ARGV[4] == '0' and redis.pcall('ZCARD', KEYS[2]) == 0
+        if nobodyWaits and redis.pcall('GET', KEYS[1]) == ARGV[1] then
+            return redis.call('DEL', KEYS[1])
+        end
+
         \(keyHelpers)
         local count = #KEYS / 2
         local deleted = {}
@@ -72,8 +78,7 @@ extension Script {
             end
         end
         local result = next(deleted) and 1 or 0
-        -- Most locks have no waiter.
-        if count == 1 and ARGV[4] == '0' and redis.pcall('ZCARD', KEYS[2]) == 0 then
+        if nobodyWaits then
             return result
         end
 
