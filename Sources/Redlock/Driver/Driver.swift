@@ -156,6 +156,12 @@ final class Driver: @unchecked Sendable {
 extension Driver {
     private func iterate() {
         inbox.withLock { $0.take(at: clock.now(), into: &messages) }
+        if !messages.isEmpty { handleMessages() }
+        endIteration()
+        random.discard()
+    }
+
+    private func handleMessages() {
         for message in messages {
             if !isStarted, message.needsNodes { connect() }
             if message.needsEngineUpToDate { handleInputs() }
@@ -163,8 +169,6 @@ extension Driver {
         }
         messages.empty()
         handleInputs()
-        endIteration()
-        random.discard()
     }
 
     /// Returns the engine's input for a message; nil if it has none.

@@ -25,10 +25,7 @@ struct Inbox {
         if message.isAcquire {
             acquires.append(message)
         } else {
-            if !message.isRelease {
-                messages += acquires
-                acquires.empty()
-            }
+            if !message.isRelease { appendAcquires() }
             messages.append(message)
         }
         return resumed == 0
@@ -48,14 +45,18 @@ struct Inbox {
         return resumed == 0 && (1..<Self.manyMessages).contains(messages.count + acquires.count)
     }
 
-    /// Moves the messages to `taken`; none while they gather.
+    /// Moves the messages to `taken`, which must be empty; none while they gather.
     mutating func take(at now: @autoclosure () -> Instant, into taken: inout [Driver.Message]) {
         if resumed > 0, let deadline, now() < deadline { return }
         resumed = 0
         deadline = nil
-        taken += messages
-        taken += acquires
-        messages.empty()
+        appendAcquires()
+        swap(&taken, &messages)
+    }
+
+    private mutating func appendAcquires() {
+        guard !messages.isEmpty else { return swap(&messages, &acquires) }
+        messages += acquires
         acquires.empty()
     }
 
