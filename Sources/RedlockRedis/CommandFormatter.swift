@@ -2,6 +2,9 @@ package import RedlockCore
 
 /// Turns the commands of the lock into those of Redis, and writes them in RESP.
 package struct CommandFormatter {
+    /// Nearly every release has this order, and its text is too long for a string without an allocation.
+    private static let lastOrder = WaitQueue.Order.last.description
+
     /// The words of the command that is being written, and their number.
     private var words: [UInt8] = []
     private var count = 0
@@ -105,7 +108,7 @@ package struct CommandFormatter {
         let entry = command.entry ?? WaitQueue.Entry()
         addValue(command)
         add(Want(command.mode).description)
-        add(entry.order.description)
+        add(entry.order == .last ? Self.lastOrder : entry.order.description)
         add(String(entry.milliseconds))
         add(keys.ownChannel)
     }
