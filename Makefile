@@ -50,7 +50,7 @@ help:
 	@echo "make test-compose  run tests on the containers of docker-compose.yml (needs a Docker engine)"
 	@echo "make test-debian13 build and run the tests with real servers in Debian 13, on Redis and on Valkey"
 	@echo "make bench     measure the library beside a bare client, in one run"
-	@echo "make budget    check the allocations of a lock and the memory of a lease against their limits"
+	@echo "make budget    check the instructions and allocations of a lock and the memory of a lease against their limits"
 	@echo "make sanitize  the tests with threads and sockets under both sanitizers; TRAITS= adds stores"
 	@echo "make fuzz      fuzz the readers of replies, keys and arguments for two minutes"
 	@echo "make sim       the simulator: all scenarios, small runs in full, and sweeps of SIM_SEEDS seeds (3,000)"
@@ -75,6 +75,7 @@ bench: redlock-bench
 	@$(built)-bench $(BENCH_FLAGS)
 
 budget: redlock-bench
+	@NEEDS=budget .ci/needs
 	@.ci/budget $(built)-bench
 
 check: lint

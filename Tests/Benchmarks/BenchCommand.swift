@@ -37,8 +37,8 @@ enum BenchCommand {
             run: { try await run(BenchArguments($0)) })
         let program = Program(
             "redlock-bench", summary: bench.summary, version: version, notes: "",
-            subcommands: [bench, Budget.subcommand])
-        let isNamed = ["run", "budget", "help"].map { [UInt8]($0.utf8) }.contains(words.first ?? [])
+            subcommands: [bench, Budget.subcommand, Budget.cyclesSubcommand])
+        let isNamed = ["run", "budget", "cycles", "help"].map { [UInt8]($0.utf8) }.contains(words.first ?? [])
         let code = try await program.run(isNamed ? words : [[UInt8](bench.name.utf8)] + words)
         Console.flush()
         exit(code)

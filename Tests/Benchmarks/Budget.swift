@@ -13,9 +13,18 @@ enum Budget {
             try await Task.detached { try await isKept() }.value ? 0 : 1
         })
 
+    /// .ci/budget runs this under callgrind, and has the limit of instructions.
+    static let cyclesSubcommand = Subcommand(
+        "cycles", summary: "runs rounds of cycles for a profiler, and prints the cycles of a round",
+        run: { _ in
+            try await Task.detached { try await runCycles() }.value
+            Console.say("\(cycles)")
+            return 0
+        })
+
     /// Each limit of allocations is less than one above what the library needs, so a single new one fails.
     private static let limits: [(nodes: Int, plain: Double, withLock: Double, leaseBytes: Double)] = [
-        (1, 27.5, 41.5, 1_160), (5, 63.5, 77.5, 1_180),
+        (1, 26.5, 40.5, 1_160), (5, 62.5, 76.5, 1_180),
     ]
 
     private static let cycles = 200
@@ -54,6 +63,21 @@ enum Budget {
         }
         Console.say(Columns.aligned([["", "measured", "limit", ""]] + table).joined(separator: "\n"))
         return rows.allSatisfy { $0.measured <= $0.limit }
+    }
+
+    /// One caller acquires and releases on one node.
+    private static func runCycles() async throws {
+        let cluster = try LocalCluster(nodes: 1, persistence: .none)
+        defer { cluster.stop() }
+        for node in cluster.nodes { node.declareEmpty() }
+        try await withRedlock(cluster.urls) { redlock in
+            let resource: Resource = "budget"
+            for _ in 0..<rounds {
+                for _ in 0..<cycles { try await redlock.acquire(resource, waitingUpTo: LibraryLoad.wait).release() }
+                // Shows callgrind the end of a round. The library never makes this call.
+                _ = getpgrp()
+            }
+        }
     }
 
     /// For one cycle, in the best round. The others have a warm-up or a periodic probe of a server in them.
