@@ -69,7 +69,7 @@ final class Driver: @unchecked Sendable {
     /// The number of calls of `lead` that have not returned.
     let candidates = Locked(0)
     let isShuttingDown = Locked(false)
-    private let inbox = Locked(Inbox())
+    private let inbox: Locked<Inbox>
     /// The nodes' names in messages.
     let nodes: [String]
     private let links: any NodeLinks
@@ -113,6 +113,7 @@ final class Driver: @unchecked Sendable {
     ) {
         self.links = links
         self.nodes = nodes
+        inbox = Locked(Inbox(nodes: nodes.count))
         self.loop = loop
         clock = MonotonicClock(loop.time)
         self.observers = observers

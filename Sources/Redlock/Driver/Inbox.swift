@@ -9,7 +9,11 @@ struct Inbox {
     static let gatheringTime = Nanoseconds.milliseconds(1)
     /// If so many messages have gathered, the last caller is expected to post one too.
     static let manyMessages = 16
+    /// So many messages go out without waiting for more, so that a node works while the other callers continue.
+    static let messagesPerWave = 32
 
+    /// A wave costs one write for each node, so it grows with their number.
+    private let waveSize: Int
     /// The loop has no thread any more. After this, only the posting thread drains the inbox.
     private(set) var isClosed = false
     private var messages: [Driver.Message] = []
@@ -20,6 +24,10 @@ struct Inbox {
     /// When ``take(at:into:)`` must be called; nil unless messages gather.
     private(set) var deadline: Instant?
 
+    init(nodes: Int = 1) { waveSize = Self.messagesPerWave * nodes }
+
+    private var count: Int { messages.count + acquires.count }
+
     /// Adds a message. Returns whether the messages must be handled now.
     mutating func add(_ message: consuming Driver.Message) -> Bool {
         if message.isAcquire {
@@ -28,7 +36,7 @@ struct Inbox {
             if !message.isRelease { appendAcquires() }
             messages.append(message)
         }
-        return resumed == 0
+        return resumed == 0 || count == waveSize
     }
 
     /// Notes that so many callers are about to be resumed. A single caller does not start a gathering.
@@ -42,14 +50,17 @@ struct Inbox {
     mutating func countCaller() -> Bool {
         guard resumed > 0 else { return false }
         resumed -= 1
-        return resumed == 0 && (1..<Self.manyMessages).contains(messages.count + acquires.count)
+        return resumed == 0 && (1..<Self.manyMessages).contains(count)
     }
 
     /// Moves the messages to `taken`, which must be empty; none while they gather.
     mutating func take(at now: @autoclosure () -> Instant, into taken: inout [Driver.Message]) {
-        if resumed > 0, let deadline, now() < deadline { return }
-        resumed = 0
-        deadline = nil
+        if resumed > 0, let deadline, now() < deadline {
+            guard count >= waveSize else { return }
+        } else {
+            resumed = 0
+            deadline = nil
+        }
         appendAcquires()
         swap(&taken, &messages)
     }

@@ -54,6 +54,21 @@ struct InboxTests {
         #expect(inbox.deadline == nil)
     }
 
+    @Test("A full wave leaves the inbox at once, and later messages gather until the same deadline", arguments: [1, 5])
+    func waves(nodes: Int) {
+        var inbox = Inbox(nodes: nodes)
+        inbox.expect(callers: 2, at: start)
+        for message in [acquire, release] {
+            let asks = (1..<32 * nodes).map { _ in inbox.add(message) }
+            #expect(!asks.contains(true))
+            #expect(take(&inbox, at: start) == "")
+            let needsTurn = inbox.add(acquire)
+            #expect(needsTurn)
+            #expect(take(&inbox, at: start).count == 32 * nodes)
+            #expect(inbox.deadline == start + Inbox.gatheringTime)
+        }
+    }
+
     @Test("Callers that never resume delay inbox messages by one batching interval at most")
     func limit() {
         var inbox = Inbox()
