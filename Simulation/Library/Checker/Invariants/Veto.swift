@@ -29,7 +29,7 @@ struct Veto: Monitor {
             questions[[Int(attempt), node]] = Question(
                 connection: run[client: client, node: node].connection,
                 timesOutAt: run.time(of: client)
-                    + max(Nanoseconds(run.options.nodeTimeout(of: client)), .milliseconds(500)))
+                    + timeout(of: client, in: run))
         case .after(.executed(let command)) where command.isAcquire && command.effect == .errorReply:
             questions[[Int(command.attempt), command.node]]?.hasFailed = true
         case .after(.granted(let caller, _, let attempt, _, _, _)) where attempt >= 0:
@@ -47,11 +47,17 @@ struct Veto: Monitor {
         }
     }
 
+    private func timeout(of client: Int, in run: RunState) -> Nanoseconds {
+        max(Nanoseconds(run.options.nodeTimeout(of: client)), .milliseconds(500))
+    }
+
     private func hasVeto(_ node: Int, over lease: ObservedLease, in run: RunState) -> Bool {
         if let end = firstDials[[lease.client, node]] { return lease.grantedOnClock < end }
         let link = run[client: lease.client, node: node]
         guard let question = questions[[Int(lease.attempt), node]] else {
-            return link.readyAt < lease.start && run.answers(node, to: lease.client, at: lease.start)
+            // On a link that is slower than the timeout, a node stalls without any fault.
+            return Nanoseconds(run.options.roundTrip) < timeout(of: lease.client, in: run) && link.readyAt < lease.start
+                && run.answers(node, to: lease.client, at: lease.start)
         }
         let isConnected = link.connection != 0 && link.connection == question.connection
         return isConnected && !question.hasFailed
