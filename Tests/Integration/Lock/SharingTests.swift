@@ -216,7 +216,7 @@ struct PermitTests {
         }
         #expect(full?.code == .heldByAnother)
         await first.release()
-        try await one.withLock("p", .permit(of: 1), waitingUpTo: .zero) { _ in try await second.extend() }
+        try await one.withLock("p", .permit(of: 1), waitingUpTo: .zero) { _ in _ = try await second.extend() }
         await second.release()
         for count in [0, -1, 257] {
             let error = await #expect(throws: RedlockError.self) {
