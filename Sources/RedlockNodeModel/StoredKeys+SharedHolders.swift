@@ -80,7 +80,6 @@ extension StoredKeys {
         of command: Command, resource: Int, holders: [SharedHolder], permit: UInt16?, isOther: Bool, at wall: Int64
     ) -> Answer? {
         let want = Want(command.mode)
-        let capacity = room(for: want, beside: holders)
         let obstacle: Obstacle
         let end: Int64
         let owner: OwnerID?
@@ -88,8 +87,8 @@ extension StoredKeys {
             obstacle = .holder
             end = key.expiresAt
             owner = key.owner
-        } else if capacity > 0,
-            let entry = firstNotPassed(by: command, resource: resource, capacity: capacity, at: wall)
+        } else if room(for: want, beside: holders) > 0,
+            let entry = firstNotPassed(by: command, resource: resource, holders: holders, at: wall)
         {
             obstacle = .waiter
             end = entry.expiresAt
@@ -110,14 +109,15 @@ extension StoredKeys {
     }
 
     /// The waiter that keeps this request out; nil if it may pass all that are ahead.
-    ///
-    /// - Parameter capacity: How many requests like this one can get the resource now.
-    private mutating func firstNotPassed(by command: Command, resource: Int, capacity: Int, at wall: Int64)
+    private mutating func firstNotPassed(by command: Command, resource: Int, holders: [SharedHolder], at wall: Int64)
         -> QueueEntry?
     {
+        var left = room(for: Want(command.mode), beside: holders)
         for index in 0...Limits.passedWaiters {
             guard let other = entry(at: index, of: resource, before: command.order, wall: wall) else { return nil }
-            if !other.waiter.want.canShare(with: Want(command.mode)) || index + 1 >= capacity
+            // A waiter that names fewer permits may have no use for the free ones.
+            if room(for: other.waiter.want, beside: holders) > 0 { left -= 1 }
+            if !other.waiter.want.canShare(with: Want(command.mode)) || left == 0
                 || index == Limits.passedWaiters
             {
                 return other

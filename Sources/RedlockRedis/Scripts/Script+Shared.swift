@@ -30,18 +30,15 @@ extension Script {
             return expiry and expiry >= now and expiry
         end
 
-        -- Returns the owner of each permit that is taken, how many of this client's permits are taken, and when the first holder expires.
+        -- Returns the owner of each permit that is taken, and when the first holder expires.
         local function takenPermits()
-            local owners, count = {}, 0
+            local owners = {}
             local rows = isOurKind and want ~= 'r' and redis.call('ZRANGEBYSCORE', holders, now, '+inf', 'WITHSCORES') or {}
             for index = 1, #rows, 2 do
                 local taken, rest = string.match(rows[index], '^(%w*) ?(.*)')
                 owners[taken] = ownerOf(rest)
-                if (tonumber(taken) or 0) < tonumber(want) then
-                    count = count + 1
-                end
             end
-            return owners, count, tonumber(rows[2])
+            return owners, tonumber(rows[2])
         end
 
         local function deleteHolders()
@@ -101,12 +98,32 @@ extension Script {
             return {reason, milliseconds, owner, countAhead(queue), ...}
         end
 
-        -- A request passes waiters of its own kind, while there is room for each of them and for itself.
+        local owners, firstExpiry = takenPermits()
+        local rooms = {r = math.huge}
+
+        -- How many more requests with this want can be granted. Permits beyond its number take none of its room.
+        local function roomFor(wanted)
+            if not rooms[wanted] then
+                local free = tonumber(wanted)
+                for taken in pairs(owners) do
+                    if (tonumber(taken) or 0) < tonumber(wanted) then
+                        free = free - 1
+                    end
+                end
+                rooms[wanted] = free
+            end
+            return rooms[wanted]
+        end
+
+        -- A request passes waiters of its own kind, while there is room for itself and for each of them that can use it.
         local function firstNotPassed(room)
             for index = 0, \(Limits.passedWaiters) do
                 local waiter = waiterAt(queue, index, beforeRequest)
                 local isSameKind = waiter and (waiter.want == want or tonumber(waiter.want) and tonumber(want))
-                if not isSameKind or index + 1 >= room or index == \(Limits.passedWaiters) then
+                if isSameKind and roomFor(waiter.want) > 0 then
+                    room = room - 1
+                end
+                if not isSameKind or room == 0 or index == \(Limits.passedWaiters) then
                     return waiter
                 end
             end
@@ -116,8 +133,7 @@ extension Script {
         if isOtherKind then
             return refuse('held', redis.call('PTTL', key), ownerOf(value))
         end
-        local owners, taken, firstExpiry = takenPermits()
-        local room = want == 'r' and math.huge or want - taken
+        local room = roomFor(want)
         local waiter = room > 0 and firstNotPassed(room)
         if waiter then
             return refuse('waiter', waiter.left, '')

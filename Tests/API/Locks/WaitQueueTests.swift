@@ -205,11 +205,11 @@ struct WaitQueueTests {
     @Test("A request that waits for several names does not block the free one")
     func several() async throws {
         let scene = try Scene(processes: 2)
-        let b = try await scene.processes[0].acquire("b", ttl: .seconds(60), waitingUpTo: .zero, autoRenew: true)
+        let held = try await scene.processes[0].acquire("a", ttl: .seconds(60), waitingUpTo: .zero, autoRenew: true)
         let both = await scene.queue(1, as: 1, ["a", "b"])
-        #expect(try await scene.processes[0].status(of: "a").state == .free)
-        try await scene.processes[0].withLock("a", waitingUpTo: .zero) { _ in }
-        await b.release()
+        #expect(try await scene.processes[0].status(of: "b").state == .free)
+        try await scene.processes[0].withLock("b", waitingUpTo: .zero) { _ in }
+        await held.release()
         try await scene.end([both])
         #expect(scene.order == [1])
     }

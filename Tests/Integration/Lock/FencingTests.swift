@@ -66,7 +66,7 @@ struct FencingTests {
         let (redlock, events) = try fenced(nodes)
         let lease = try await redlock.acquire("r", ttl: .seconds(30), waitingUpTo: .zero)
         #expect(lease.fencingTokenIfAny == 3_000_000_000_000_001)
-        #expect(events.events.first { $0.kind == .fencingTokenRaised }?.fencingToken == 3_000_000_000_000_001)
+        #expect(events.events.first { $0.kind == .fencingTokenRaised }?.proposedFencingToken == 3_000_000_000_000_001)
         await lease.release()
         await redlock.shutdown()
         #expect(!nodes.hasKey("r"))

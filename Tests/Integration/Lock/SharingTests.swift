@@ -209,6 +209,9 @@ struct PermitTests {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.client(), try nodes.client())
         let first = try await one.acquire("p", .permit(of: 1), waitingUpTo: .zero)
+        // This waiter has no use for the second permit, so it does not block that one.
+        let waiter = Task { try await one.withLock("p", .permit(of: 1), waitingUpTo: .seconds(60)) { _ in } }
+        try await eventually("it waits") { try await !other.status(of: "p").waiters.isEmpty }
         let second = try await other.acquire("p", .permit(of: 2), waitingUpTo: .zero)
         #expect([first.permit, second.permit] == [0, 1])
         let full = await #expect(throws: RedlockError.self) {
@@ -216,6 +219,7 @@ struct PermitTests {
         }
         #expect(full?.code == .heldByAnother)
         await first.release()
+        try await waiter.value
         try await one.withLock("p", .permit(of: 1), waitingUpTo: .zero) { _ in _ = try await second.extend() }
         await second.release()
         for count in [0, -1, 257] {

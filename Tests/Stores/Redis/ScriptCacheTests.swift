@@ -7,7 +7,7 @@ import Testing
 
 @Suite(.throttled(.computation))
 struct ScriptCacheTests {
-    @Test("A script's source is sent to a node once, and again after NOSCRIPT or a disconnect")
+    @Test("A script's source is sent to a node once, and again after NOSCRIPT or a reconnect")
     func source() {
         var cache = ScriptCache()
         func send(_ mode: Mode = .exclusive, to node: Int = 0) -> Command.ScriptMode {
@@ -19,8 +19,8 @@ struct ScriptCacheTests {
         let first = [send(), send(), send(.shared), send(to: 1)]
         #expect(first == [.source, .digest, .source, .source])
         cache.observe(.answers([.granted]), of: 1)
-        for event in [LinkEvent.answers([.failed(.unknownScript, "")]), .closed(reason: "", kind: .unreachable)] {
-            cache.observe(event, of: 0)
+        for isReconnect in [false, true] {
+            if isReconnect { cache.forget(0) } else { cache.observe(.answers([.failed(.unknownScript, "")]), of: 0) }
             let later = [send(), send(), send(to: 1)]
             #expect(later == [.source, .digest, .digest])
         }
