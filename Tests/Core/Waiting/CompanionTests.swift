@@ -5,6 +5,8 @@ import Testing
 
 @Suite("Readers and permits of one process", .throttled(.computation))
 struct CompanionTests {
+    private let oneOf16Taken = Answer.refused(
+        .permitTaken(free: Array(repeating: true, count: 16)), milliseconds: 9_000, owner: OwnerID(number: 7))
     private let held = Answer.refused(milliseconds: 60_000, owner: OwnerID(number: 7))
 
     private func asked(_ script: Script) -> [Command] { script.unanswered(0).filter(\.isAcquire) }
@@ -127,6 +129,88 @@ struct CompanionTests {
                 script.refuseAll { _ in taken }
             }
             #expect(script.refusal(of: lock)?.reason == .heldByAnother && script.asked[0] == attempts)
+        }
+    }
+
+    @Test("A grant to a later reader admits nobody while the first one is refused")
+    func grantBehindRefusal() {
+        play(nodes: 1) { script in
+            let readers = request(2, .shared, script)
+            script.reply(0, held)
+            script.reply(0, .granted)
+            request(1, .shared, script)
+            #expect(script.wasGranted(readers[1]) && asked(script).isEmpty)
+        }
+    }
+
+    @Test("An outage does not count as a full semaphore")
+    func windowAfterOutage() {
+        play(nodes: 1) { script in
+            script.disconnect(0)
+            request(5, .permit(0, of: 16), script)
+            script.advance(by: .seconds(1))
+            script.connected(0)
+            awaitAttempt(script)
+            script.reply(0, .granted)
+            #expect(asked(script).count == 4)
+        }
+    }
+
+    @Test("A refusal is forgotten when the last request has left")
+    func refusalIsForgotten() {
+        play(nodes: 1) { script in
+            let readers = request(2, .shared, script)
+            script.refuseAll { _ in held }
+            for reader in readers.reversed() { script.cancel(reader) }
+            request(3, .shared, script)
+            #expect(asked(script).count == 3)
+        }
+    }
+
+    @Test("A grant that overtakes the first request admits one more too")
+    func windowOutOfOrder() {
+        play(nodes: 1) { script in
+            request(20, .permit(0, of: 16), script)
+            script.refuseAll { _ in held }
+            awaitAttempt(script)
+            for _ in 1...2 { script.reply(0, .granted) }
+            script.reply(0, oneOf16Taken)
+            script.refuseAll { _ in .granted }
+            #expect(asked(script).count == 4)
+        }
+    }
+
+    @Test("Requests ask for the permits that were released, and not for those still held")
+    func releasedPermits() {
+        play(nodes: 1) { script in
+            let holders = request(16, .permit(0, of: 16), script)
+            let released = Set(asked(script).prefix(8).map(\.mode))
+            script.refuseAll { _ in .granted }
+            for holder in holders.prefix(8) { script.release(holder) }
+            request(8, .permit(0, of: 16), script)
+            #expect(Set(asked(script).map(\.mode)) == released)
+        }
+    }
+
+    @Test("The permits of failed attempts are available to later requests")
+    func permitsOfFailedAttempts() {
+        play(nodes: 1) { script in
+            script.acquire(mode: .permit(0, of: 16))
+            for _ in 1...10 { script.refuseAll { _ in oneOf16Taken } }
+            request(16, .permit(0, of: 16), script)
+            #expect(Set(asked(script).map(\.mode)).count == 16)
+        }
+    }
+
+    @Test("A worker asks again for the permit that it has released")
+    func samePermit() {
+        play(nodes: 1) { script in
+            for _ in 1...3 {
+                let lock = script.acquire(mode: .permit(0, of: 256))
+                script.refuseAll { _ in .granted }
+                script.release(lock)
+            }
+            #expect(Set(script.sent(0).filter(\.isAcquire).map(\.mode)).count == 1)
         }
     }
 }
