@@ -276,13 +276,17 @@ struct EtcdIdentityTests {
             member.pause()
             try await eventually("it is extended") { (try? await lease.extend()) != nil }
             try await eventually("a new client gets a lock") {
-                members.first { $0 !== member }?.delete("resource")
-                return try await Redlock.firstAnswer(of: url) == "granted"
+                // A new name each time, because a failed attempt may leave its key, and an election may be under way.
+                let client = try Redlock.forTest([url])
+                let lease = try? await client.acquire("r\(UInt64.random(in: 0 ... .max))", waitingUpTo: .zero)
+                await lease?.release()
+                await client.shutdown()
+                return lease != nil
             }
             member.resume()
         }
         #expect(
-            !events.events.contains { $0.reason?.contains("silence timeout") == true },
+            !events.events.contains { $0.reason?.contains("stopped answering") == true },
             "it left within the node timeout")
         await lease.release()
         await redlock.shutdown()
