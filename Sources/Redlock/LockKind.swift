@@ -46,7 +46,7 @@ extension Redlock.LockKind where Held == Redlock.Lease {
     public static var shared: Self { Self(form: .shared) }
 
     /// One of a number of permits. There are never more holders than permits, and ``Lease/permit`` is the number of the permit.
-    /// A permit has no fencing token.
+    /// A permit has no fencing token. A request that loses the race for ten permits in a row treats the semaphore as full.
     ///
     /// - Parameter count: 1 to 256. Clients may name different numbers, as in a rolling deploy. The holders then never exceed
     ///   the largest.

@@ -181,7 +181,7 @@ extension Redlock {
     ///   - kind: What the lock excludes, and whether it has a fencing token.
     ///   - ttl: How long the lock outlives a client that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. Zero does not wait
-    ///     for a holder, and neither does a negative time. Split votes are repeated even after this time, ten times at most.
+    ///     for a holder, and neither does a negative time. Split votes are repeated even after this time, at most ten times and for 5 s.
     ///   - reentrant: What happens if the calling task is in the body of another call for this lock. If true, `body` runs at once under
     ///     that lease, which must give all that `kind` asks for; a minimum hold is refused. If false, the default, the function throws `alreadyHeld`.
     ///     Other tasks wait for the lock, even if they were started in that body.

@@ -113,7 +113,7 @@ public struct LockStatus: Hashable, Sendable {
     public let waiters: [Waiter]
     /// What the nodes have keys of; `exclusive` if they have none.
     public let kind: Kind
-    /// The number of permits that the resource has; nil if it has none.
+    /// The number of permits that the latest client has named; nil unless the resource is a semaphore.
     public let permits: Int?
     /// How many nodes have a key of ``owner``.
     package let keys: Int
@@ -275,7 +275,7 @@ extension LockStatus: CustomStringConvertible {
         let names = holders.listed(of: holderCount, name)
         return switch kind {
         case .shared: (holderCount == 1 ? "a reader: " : "\(holderCount) readers: ") + names
-        case .semaphore: "\(holders.count) of \(permits ?? 0) permits: \(names)"
+        case .semaphore: "\(holders.count) of \(max(permits ?? 0, holders.count)) permits: \(names)"
         default: names
         }
     }
