@@ -135,7 +135,7 @@ extension Cluster {
             // One more round trip, because the library's handshake follows that of TCP.
             let roundTrip = 2 * network.links[network.link(of: index)].delay
             let handshake = handshake(of: node, at: timeline.now)
-            record(handshake, over: network.connections[index], timeline: &timeline)
+            record(handshake, over: network.connections[index], isDial: true, timeline: &timeline)
             network.send(
                 .connected(handshake), over: index, after: nodes[node].acceptTime + roundTrip,
                 timeline: &timeline)
@@ -147,7 +147,7 @@ extension Cluster {
                 : execute(command, attempt: attempt, over: index, network: &network, timeline: &timeline)
             if case .identity(let handshake) = reply {
                 network.connections[index].record = nodes[node].stored.record
-                record(handshake, over: network.connections[index], timeline: &timeline)
+                record(handshake, over: network.connections[index], isDial: false, timeline: &timeline)
             }
             // The library's link to Redis reads the record behind such a command, and ends the connection if it has changed.
             let checksRecord = options.toleratesAmnesia && nodes[node].store == .redis && command.verb != nil
@@ -168,11 +168,11 @@ extension Cluster {
     }
 
     /// A client takes note of a loss of data only on a connection for commands.
-    private func record(_ handshake: Handshake, over connection: Connection, timeline: inout Timeline) {
+    private func record(_ handshake: Handshake, over connection: Connection, isDial: Bool, timeline: inout Timeline) {
         guard connection.id.role == .commands, !connection.isClosedByClient,
             case .success(let facts) = handshake.primary
         else { return }
-        timeline.record(.identified(node: connection.node, to: connection.client, facts))
+        timeline.record(.identified(node: connection.node, to: connection.client, facts, isDial: isDial))
     }
 
     /// Lets a deposed primary answer. Its keys are not in the history, because they keep no new connection out.

@@ -27,12 +27,21 @@ struct DataLoss: Sendable {
     /// The start of the quarantine; ``Clock/never`` while no client knows of the loss.
     var noticedAt: Int64 { shownAt.reduce(Clock.never, min) }
 
-    mutating func show(_ facts: NodeFacts, to client: Int, at now: Int64) {
-        // A server that hides its incarnation, or a restored snapshot of its memory, makes an old record look valid.
+    /// A server that hides its incarnation, or a restored snapshot of its memory, makes an old record look valid.
+    private func isConcealed(by facts: NodeFacts) -> Bool {
         let record = facts.record.flatMap(NodeRecord.init)
         let isValid = ![nil, .deposed].contains(record) && [nil, record?.incarnation].contains(facts.incarnation)
-        let passesOldRecord = isValid && !newRecords.contains(facts.record)
-        isHidden[client] = passesOldRecord
+        return isValid && !newRecords.contains(facts.record)
+    }
+
+    /// From now on, the client gets every vote of this node after these facts.
+    mutating func deliver(_ facts: NodeFacts, to client: Int) {
+        if !isConcealed(by: facts) { isHidden[client] = false }
+    }
+
+    mutating func show(_ facts: NodeFacts, to client: Int, at now: Int64) {
+        let passesOldRecord = isConcealed(by: facts)
+        if passesOldRecord { isHidden[client] = true }
         if newRecords.isEmpty, let reading = facts.clock?.millisecondsRoundedUp {
             readings[reading] = readings[reading] ?? now
         }

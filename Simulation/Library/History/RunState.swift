@@ -143,7 +143,12 @@ extension RunState {
         case .keys(let node, let resource, let keys, let cause):
             nodes[node].setKeys(keys, of: resource, cause: cause, at: now)
         case .executed(let command): nodes[command.node].dataLoss?.observe(command)
-        case .identified(let node, let client, let facts): nodes[node].dataLoss?.show(facts, to: client, at: now)
+        case .identified(let node, let client, let facts, let isDial):
+            nodes[node].dataLoss?.show(facts, to: client, at: now)
+            // Until the answer to a dial arrives, the client may count the votes of its previous connection.
+            if !isDial { nodes[node].dataLoss?.deliver(facts, to: client) }
+        case .met(let client, let node, let handshake, let connection) where connection != 0:
+            if case .success(let facts) = handshake.primary { nodes[node].dataLoss?.deliver(facts, to: client) }
         case .nodeStopped(let node): nodes[node].isUp = false
         case .nodeServes(let node):
             nodes[node].isUp = true
