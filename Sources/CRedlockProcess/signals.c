@@ -31,14 +31,8 @@ void cprocess_die_of(int number) {
     _exit(128 + number);
 }
 
-static void end(int number, siginfo_t *signal, void *context) {
-    (void)context;
-    if (cprocess_is_from_kernel(signal)) cprocess_die_of(number);
-    _exit(128 + number);
-}
-
 void cprocess_end_on(int number) {
-    struct sigaction action = {.sa_sigaction = end, .sa_flags = SA_SIGINFO};
+    struct sigaction action = {.sa_handler = cprocess_die_of};
     sigfillset(&action.sa_mask);
     sigaction(number, &action, NULL);
 }

@@ -22,11 +22,12 @@ static siginfo_t *volatile taken;
 static struct sigaction before[NSIG];
 
 static void take(int number, siginfo_t *info, void *context) {
+    (void)context;
     if (taken != NULL && pthread_equal(pthread_self(), taker)) {
         *taken = *info;
-    } else if (before[number].sa_flags & SA_SIGINFO) {
+    } else if (before[number].sa_handler == cprocess_die_of) {
         // Another thread has unblocked the signal, and expects the usual handler.
-        before[number].sa_sigaction(number, info, context);
+        cprocess_die_of(number);
     } else if (taken != NULL) {
         pthread_kill(taker, number);
     }

@@ -36,7 +36,7 @@ final class Acquisition {
             if signal.number == SIGTSTP { _ = ProcessStart.stop(withGroup: false) }
             guard ![SIGCHLD, SIGWINCH, SIGTSTP].contains(signal.number) else { return }
             self.signal = signal
-            if !self.isWritten { TerminalKey.keep(signal) }
+            if signal.isKey, !self.isWritten { TerminalKey(number: signal.number, missedThisGroup: false).keep() }
             work.cancel()
         }
         do {
@@ -44,7 +44,7 @@ final class Acquisition {
         } catch {
             guard let signal else { throw error }
             await redlock.shutdown()
-            Ending.end(by: signal)
+            Ending.end(.signal(signal.number))
         }
     }
 

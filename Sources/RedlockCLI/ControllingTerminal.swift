@@ -8,6 +8,8 @@ import RedlockPlatform
 struct ControllingTerminal: Sendable {
     /// Nil if there is no terminal, as in a service or a cron job.
     private let descriptor: Int32?
+    /// The processes that pass the hang-up of the terminal on.
+    private let shells = [getppid(), getsid(0)]
 
     init() {
         let opened = unsafe open("/dev/tty", O_RDWR | O_CLOEXEC)
@@ -16,7 +18,14 @@ struct ControllingTerminal: Sendable {
 
     var exists: Bool { descriptor != nil }
 
-    var hasHungUp: Bool { descriptor.map { tcgetpgrp($0) < 0 } ?? false }
+    private var hasHungUp: Bool { descriptor.map { tcgetpgrp($0) < 0 } ?? false }
+
+    /// Whether the signal comes from the terminal, directly or through a shell or an outer `redlock run`.
+    func hasSent(_ signal: ReceivedSignal) -> Bool {
+        guard !signal.isFromTerminal, !signal.isKey else { return true }
+        let isRelayed = shells.contains(signal.sender) || HeldLocks.inherited.hasHolder(signal.sender)
+        return signal.number == SIGHUP && hasHungUp && isRelayed
+    }
 
     /// Whether this program is in the foreground now. The shell may have put it into the background meanwhile.
     var isInForeground: Bool { belongs(to: getpgrp()) }

@@ -1,3 +1,4 @@
+import CRedlockProcess
 import RedlockHost
 import RedlockPlatform
 
@@ -5,7 +6,7 @@ import RedlockPlatform
 ///
 /// A signal to its process group misses those that have left the group, as `timeout` and `setsid` do. This program is a subreaper,
 /// so all of them stay its descendants, and /proc shows them. Without /proc, only the group is known.
-struct Descendants {
+final class Descendants {
     struct Member: CustomStringConvertible {
         fileprivate let id: pid_t
         fileprivate let parent: pid_t
@@ -38,12 +39,20 @@ struct Descendants {
     }
 
     /// The children that this program had before COMMAND, from a shell that became this program by `exec`.
-    private let inheritedChildren = Set(Self.all().filter { $0.parent == getpid() }.map(\.id))
+    private let inheritedChildren = Set(Descendants.all().filter { $0.parent == getpid() }.map(\.id))
 
     /// Without it, no descendant counts as a daemon.
-    var pipe: InheritedPipe?
+    private let pipe = InheritedPipe()
     /// The processes that have had their SIGTERM. Many programs take a second one as an order to drop their work.
     private var terminated: Set<pid_t> = []
+
+    let command: ChildProcess
+
+    init(starting start: () throws -> ChildProcess) throws {
+        cprocess_adopt_orphans()
+        command = try start()
+        pipe?.closeWriteEnd()
+    }
 
     /// All processes; none if this program has no child, because that is quick to find out.
     private static func all() -> [Member] {
@@ -63,37 +72,38 @@ struct Descendants {
         return found
     }
 
-    /// While a descendant is left, this program has a child, which stays in /proc until its status is collected. So processes that
+    /// While a descendant is left, this program has a child, which stays in /proc until it is reaped. So processes that
     /// fork and end during the search cannot hide the rest.
-    func anyRemain(of command: ChildProcess) -> Bool { command.hasGroup || !members().isEmpty }
-
-    /// Whether all that remain have left the session and closed the pipe, as gpg-agent and ssh's control master do.
-    func areDaemons(of command: ChildProcess) -> Bool {
-        guard !command.hasGroup, pipe?.isAtEnd == true else { return false }
+    var remains: Supervisor.Remains {
+        guard !command.hasGroup else { return .work }
+        let members = members()
+        guard !members.isEmpty else { return .nothing }
+        // A daemon has closed the pipe and left the session, as gpg-agent and ssh's control master do.
         let session = Member("self")?.session
-        return members().allSatisfy { $0.session != session }
+        return pipe?.isAtEnd == true && members.allSatisfy { $0.session != session } ? .daemons : .work
     }
 
     /// The descendants whose parents have ended, as arguments of kill(2). Without /proc, the group stands for them.
-    private func orphans(of command: ChildProcess) -> [pid_t] {
+    private var orphans: [pid_t] {
         Member("self") == nil ? [-command.id] : members { _ in true }.filter { !$0.hasEnded }.map(\.id)
     }
 
-    /// Passes a signal on after the command has ended.
-    mutating func signalOrphans(_ number: Int32, of command: ChildProcess) {
-        for orphan in orphans(of: command) { signal(number, toOrphan: orphan) }
+    /// - Throws: `notPermitted` if a process runs as a user whom this one may not signal.
+    func signal(_ number: Int32, to recipients: Supervisor.Recipients) throws(ChildProcess.SignalFailure) {
+        switch recipients {
+        case .command: if kill(command.id, number) != 0, errno == EPERM { throw .notPermitted }
+        case .group where command.hasGroup: try command.signalGroup(number)
+        case .group, .orphans: for orphan in orphans { signal(number, toOrphan: orphan) }
+        case .all: try signalAll(number)
+        }
     }
 
     /// Sends SIGTERM to each orphan that has had none. An orphan stops its own children, or leaves them as orphans for the next call.
-    ///
-    /// - Returns: Whether any orphan is still running.
-    mutating func terminateOrphans(of command: ChildProcess) -> Bool {
-        let running = orphans(of: command)
-        for orphan in running where !terminated.contains(orphan) { signal(SIGTERM, toOrphan: orphan) }
-        return !running.isEmpty
+    func terminateOrphans() {
+        for orphan in orphans where !terminated.contains(orphan) { signal(SIGTERM, toOrphan: orphan) }
     }
 
-    private mutating func signal(_ number: Int32, toOrphan orphan: pid_t) {
+    private func signal(_ number: Int32, toOrphan orphan: pid_t) {
         kill(orphan, number)
         guard number == SIGTERM else { return }
         // A stopped process does not handle SIGTERM before it continues.
@@ -102,9 +112,7 @@ struct Descendants {
     }
 
     /// Signals the command's group, and the descendants outside of it.
-    ///
-    /// - Throws: `notPermitted` if a process runs as a user whom this one may not signal.
-    mutating func signal(_ number: Int32, of command: ChildProcess) throws(ChildProcess.SignalFailure) {
+    private func signalAll(_ number: Int32) throws(ChildProcess.SignalFailure) {
         // A nested `redlock` stops and continues all of its descendants by itself, and passes SIGTERM on to its children.
         let name = Member("self")?.name
         var recipients = members { $0.name == name && ![SIGTERM, SIGKILL].contains(number) }

@@ -17,7 +17,8 @@ struct DoctorArguments: Sendable {
         [
             Option("ttl", value: .text("TIME"), help: "the TTL that has to survive a failover (30s)").orVariable(
                 "REDLOCK_TTL"),
-            .init("timeout", value: .text("TIME"), help: "time limit for all nodes together (10s; SQL 20s)"),
+            .init("time-limit", value: .text("TIME"), help: "for all nodes together (10s; SQL 20s)"),
+            .missing("timeout", replacement: "write --time-limit"),
             .init("json", help: "print the result as a JSON object"),
         ] + ClientOptions.options
 
@@ -35,7 +36,7 @@ struct DoctorArguments: Sendable {
         settings.quarantineTimes = settings.quarantineTimes.raised(for: .job.outlasting(expected.ttl))
         expected.policy = Policy(settings, stores: stores ?? [.redis])
         expected.timeout =
-            try arguments.time("timeout", Self.timeoutLimits).map { Nanoseconds($0) } ?? .seconds(10)
+            try arguments.time("time-limit", Self.timeoutLimits).map { Nanoseconds($0) } ?? .seconds(10)
             + expected.policy.slowDialAllowance
         let prefix = arguments.bytes("key-prefix")
         expected.knowsPrefix = prefix != nil

@@ -5,7 +5,7 @@ import RedlockPlatform
 /// The ways in which the program ends. Each of them prints the queued output first, if somebody reads it.
 enum Ending {
     @MainThread
-    static func end(_ code: Int32) -> Never {
+    static func end(_ status: Exit) -> Never {
         let failure = Console.writeFailure
         if let failure {
             Console.complain("redlock: its output cannot be written: \(describeError(failure))")
@@ -13,23 +13,15 @@ enum Ending {
         Console.flush()
         MainLoop.shared.takePendingSignals()
         TerminalKey.unhandled?.endProgram()
-        exit(failure == nil ? code : ExitCode.outputFailed)
+        switch status {
+        case .code(let code): exit(failure == nil ? code : ExitCode.outputFailed)
+        case .signal(let number): cprocess_die_of(number)
+        }
     }
 
-    /// Ends the program because of a signal. If the signal came from the terminal, the program dies of it, as any
-    /// program does. Then a script that runs this program in the foreground ends too, because shells check for that.
-    /// Otherwise the program ends with the exit code of the signal.
-    @MainThread
-    static func end(by signal: ReceivedSignal) -> Never {
-        guard let key = TerminalKey.unhandled else { endWithoutHandler(by: signal) }
+    /// Gives a signal its default effect. Shells and systemd tell that from exit code 128 + n.
+    static func die(of signal: Int32) -> Never {
         Console.flush()
-        key.endProgram()
-    }
-
-    /// The same before the program handles signals, so that no earlier key is known.
-    static func endWithoutHandler(by signal: ReceivedSignal) -> Never {
-        Console.flush()
-        if signal.isKey || signal.isFromTerminal && signal.number != SIGTSTP { cprocess_die_of(signal.number) }
-        exit(ExitCode.signal(signal.number))
+        cprocess_die_of(signal)
     }
 }

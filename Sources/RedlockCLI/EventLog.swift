@@ -178,13 +178,22 @@ extension EventLog {
     }
 
     /// Prints a wait for processes, with their names.
-    func waiting(_ text: String, members: [Descendants.Member], advice: String?) {
-        let names = members.filter { !$0.hasEnded }.map { "\($0)" + ($0.isStopped ? " stopped" : "") }.joined(
-            separator: ", "
-        ).excerpt(120)
-        warning(
-            text + (names.isEmpty ? "" : ": \(names)") + (advice.map { ". \($0)" } ?? ""),
-            event: "waitingForDescendants")
+    func waiting(_ delay: Supervisor.Delay, members: [Descendants.Member], signalsAll: Bool) {
+        let names = members.filter { !$0.hasEnded }.map { "\($0)" + ($0.isStopped ? " stopped" : "") }
+        let list = names.isEmpty ? "" : ": \(names.joined(separator: ", ").excerpt(120))"
+        let descendants = "the command has ended; waiting for its descendants\(list)"
+        let advice =
+            signalsAll
+            ? ""
+            : ". Workers may be finishing their tasks. Use --signal-all only if a shell script holds the signal back"
+        let message =
+            switch delay {
+            case .commandStopping: "waiting for the command to stop\(list)\(advice)"
+            case .descendantsWorking: "\(descendants). The lock is held until then, unless you use --release-at-exit"
+            case .descendantsStopping: descendants + advice
+            case .gracePeriod: "waiting for these processes to stop\(list)"
+            }
+        warning(message, event: "waitingForDescendants")
     }
 
     /// What to do about an error.

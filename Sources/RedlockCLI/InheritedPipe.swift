@@ -6,6 +6,9 @@ final class InheritedPipe {
     /// Shell scripts use the descriptors up to 9, and a login shell of bash does not pass on those up to 19.
     private static let lowestDescriptor: Int32 = 20
 
+    /// A pipe without permissions. An inner `redlock run` knows by this mode that the pipe carries no data.
+    static let mode = S_IFIFO
+
     private let readEnd: Int32
     private var writeEnd: Int32?
 
@@ -15,6 +18,7 @@ final class InheritedPipe {
         guard unsafe pipe(&ends) == 0 else { return nil }
         defer { close(ends[1]) }
         readEnd = ends[0]
+        fchmod(readEnd, Self.mode & ~S_IFMT)
         _ = fcntl(readEnd, F_SETFD, FD_CLOEXEC)
         let copy = fcntl(ends[1], F_DUPFD, Self.lowestDescriptor)
         guard copy >= 0 else { return nil }

@@ -168,7 +168,7 @@ final class MainLoop: SerialExecutor, TaskExecutor {
         } else if signal.number == SIGTSTP {
             _ = ProcessStart.stop(withGroup: false)
         } else if signal.number != SIGCHLD, signal.number != SIGWINCH {
-            Ending.endWithoutHandler(by: signal)
+            Ending.die(of: signal.number)
         }
     }
 }

@@ -18,6 +18,7 @@ struct OnceOptions: Sendable {
     let succeedsIfSkipped: Bool
     /// Whether the wait lasts for as long as another process works on this run.
     let awaitsOtherAttempts: Bool
+    let descriptors: InheritedDescriptors
 
     /// The options that name a run.
     static let names = ["once", "every", "schedule"]
@@ -60,6 +61,7 @@ struct OnceOptions: Sendable {
         }
         memory = try arguments.time("once-for", JobPolicy.timeLimits)
         isRerun = arguments.has("rerun")
+        descriptors = InheritedDescriptors()
         succeedsIfSkipped = arguments.has("once-ok")
         awaitsOtherAttempts = name == "once" && !["wait", "nonblock"].contains(where: arguments.has)
         if arguments.has("attempts") {
@@ -67,16 +69,6 @@ struct OnceOptions: Sendable {
         }
         policy.retryDelay = try arguments.time("retry-delay", JobPolicy.delayLimits) ?? policy.retryDelay
         policy.startingDeadline = try arguments.time("starting-deadline", JobPolicy.timeLimits)
-    }
-
-    /// Why this process must not repeat the attempt that is about to begin; nil if it may.
-    var obstacleToRetry: String? {
-        if StandardStreams.hasInput {
-            return "a retry would not get its standard input. If COMMAND reads none, add </dev/null"
-        }
-        guard policy.attempts == nil, StandardStreams.outputMayBeData else { return nil }
-        return
-            "a retry would append to the output of the failed attempt. To retry, redirect any data inside COMMAND, and pass --attempts"
     }
 
     /// Says that this start is far from any due time, as when the scheduler has another time zone; nil if it is near one.

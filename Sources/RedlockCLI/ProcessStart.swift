@@ -32,8 +32,7 @@ struct ProcessStart: Sendable {
         signal(SIGPIPE, SIG_IGN)
         signal(SIGXFSZ, SIG_IGN)
         unsafe pthread_sigmask(SIG_BLOCK, &awaited, nil)
-        // A write unblocks the signals, because its reader may never come. They must end the program then as
-        // `Ending.end(by:)` does at any other time.
+        // A write unblocks the signals, because its reader may never come. They must end the program then.
         for number in Self.forwarded where number != SIGWINCH && inherited.takes(number) { cprocess_end_on(number) }
         // In the background, these signals would stop this program: SIGTTOU when it gives the terminal away, and
         // SIGTTIN with the rest of its group when another member reads from the terminal. It must not stop while the

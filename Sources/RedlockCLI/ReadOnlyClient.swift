@@ -8,12 +8,15 @@ import RedlockRedis
 /// The client of subcommands that inspect locks and acquire none.
 struct ReadOnlyClient {
     static let options: [Option] =
-        [Option("timeout", value: .text("TIME"), help: "how long to wait for a node (3s; SQL dials 10s)")]
+        [
+            Option("node-timeout", value: .text("TIME"), help: "how long to wait for a node (3s; SQL dials 10s)"),
+            .missing("timeout", replacement: "write --node-timeout"),
+        ]
         + NodeOptions.options
 
     private static let timeoutLimits: ClosedRange<Duration> = .milliseconds(10) ... .seconds(60)
 
-    /// The time for a search of all nodes, in multiples of `--timeout`.
+    /// The time for a search of all nodes, in multiples of `--node-timeout`.
     private static let timeoutsPerSearch = 10
 
     let redlock: Redlock
@@ -22,7 +25,7 @@ struct ReadOnlyClient {
 
     private init(_ arguments: Arguments) throws {
         var configuration = Redlock.Configuration()
-        configuration.nodeTimeout = try arguments.time("timeout", Self.timeoutLimits) ?? .seconds(3)
+        configuration.nodeTimeout = try arguments.time("node-timeout", Self.timeoutLimits) ?? .seconds(3)
         configuration.connectTimeout = configuration.nodeTimeout
         configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []
         keySpaces = try NodeOptions.keySpaces(arguments)

@@ -27,10 +27,10 @@ package enum RedlockCommand {
         let words = [[UInt8]](of: CommandLine.self).dropFirst()
         MainThread.start {
             do {
-                Ending.end(try await program.run(Array(words)))
+                Ending.end(.code(try await program.run(Array(words))))
             } catch {
                 Console.complain("redlock: \(error)")
-                Ending.end(ExitCode.system)
+                Ending.end(.code(ExitCode.system))
             }
         }
         MainLoop.shared.run(waitingFor: start.awaited)

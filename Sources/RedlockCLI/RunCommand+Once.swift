@@ -1,5 +1,6 @@
 import Redlock
 import RedlockAdmin
+import RedlockHost
 import RedlockIO
 import RedlockJobs
 import RedlockPlatform
@@ -9,7 +10,7 @@ import RedlockPlatform
 
 extension RunCommand {
     /// The environment variables with the name of the run and the number of the attempt.
-    static let runVariable = "REDLOCK_RUN"
+    nonisolated static let runVariable = "REDLOCK_RUN"
     private static let attemptVariable = "REDLOCK_ATTEMPT"
     /// Even `--nonblock` waits this long, because the holder may be a process that only reads the job's record, or has yet to store
     /// which run it has.
@@ -18,10 +19,7 @@ extension RunCommand {
     private static let looksPerWait = 3
     private static let pauseAfterLook = Duration.milliseconds(100)
 
-    @MainThread
-    static func runOnce(_ jobs: Jobs, once: OnceOptions, options: RunOptions, redlock: Redlock, log: EventLog)
-        async throws -> Outcome
-    {
+    func runOnce(_ once: OnceOptions) async throws -> Outcome {
         var request = try JobRequest(
             options.resource, run: once.run, of: once.timetable, ttl: options.ttl, memory: once.memory,
             isRerun: once.isRerun,
@@ -30,14 +28,12 @@ extension RunCommand {
         let retriesEnd = ContinuousClock.now + options.wait
         do {
             while true {
-                switch try await begin(
-                    &request, within: retriesEnd - .now, once: once, options: options, redlock: redlock, log: log)
-                {
+                switch try await begin(&request, within: retriesEnd - .now, once: once) {
                 case .begun(let attempt, let holder):
-                    let obstacle = once.obstacleToRetry
-                    let outcome = try await work(
-                        jobs.current, on: attempt, as: holder, options: options, redlock: redlock, log: log)
-                    guard once.timetable != nil, !once.isRerun, outcome.isWorthRetrying, !jobs.shouldExit else {
+                    let obstacle = once.descriptors.obstacleToRetry
+                    let outcome = try await work(on: attempt, as: holder)
+                    guard once.timetable != nil, !once.isRerun, job.supervisor.startsAgain, case .ran(_, nil) = outcome
+                    else {
                         return outcome
                     }
                     func giveUp(_ reason: String) -> Outcome {
@@ -49,9 +45,9 @@ extension RunCommand {
                     }
                     if let obstacle { return giveUp(obstacle) }
                     guard .now + pause < retriesEnd else { return giveUp("no retry is due within --wait") }
-                    jobs.prepareNextRun()
+                    job.prepareNextRun()
                 case .declined(let reason):
-                    try report(reason, for: request.run, of: options.resource, once: once, log: log)
+                    try report(reason, for: request.run, once: once)
                     return .skipped(exitCode: once.succeedsIfSkipped ? 0 : ExitCode.alreadyDone)
                 }
             }
@@ -75,14 +71,11 @@ extension RunCommand {
 
     /// Waits for the lock, and begins an attempt if one is due. A scheduled run stops waiting when the next one is due, because that has a
     /// process of its own. Without an explicit wait, the wait of a named run begins again whenever another process is seen to work on it.
-    @MainThread
-    private static func begin(
-        _ request: inout JobRequest, within wait: Duration, once: OnceOptions, options: RunOptions, redlock: Redlock,
-        log: EventLog
-    ) async throws -> RunStart<Lease> {
-        let isHeldByParent = HeldLocks.inherited.holder(of: options.keys, on: redlock.databases) != nil
-        guard once.awaitsOtherAttempts, !isHeldByParent else {
-            let wait = max(min(wait, request.timeUntilNextRun ?? wait), shortestWait)
+    private func begin(_ request: inout JobRequest, within wait: Duration, once: OnceOptions) async throws -> RunStart<
+        Lease
+    > {
+        guard once.awaitsOtherAttempts, parent == nil else {
+            let wait = max(min(wait, request.timeUntilNextRun ?? wait), Self.shortestWait)
             return try await redlock.beginRun(&request, kind: .exclusive, until: redlock.deadline(after: wait))
         }
         var end = ContinuousClock.now + wait
@@ -90,7 +83,7 @@ extension RunCommand {
         while true {
             do {
                 return try await redlock.beginRun(
-                    &request, kind: .exclusive, until: redlock.deadline(after: wait / looksPerWait))
+                    &request, kind: .exclusive, until: redlock.deadline(after: wait / Self.looksPerWait))
             } catch let error as RedlockError where [.heldByAnother, .unavailable, .expired].contains(error.code) {
                 if let running = try? await redlock.jobStatus(of: options.resource)?.running,
                     running.run == request.run.name
@@ -103,34 +96,29 @@ extension RunCommand {
                 }
                 guard .now < end else { throw error }
                 // Some refusals come at once.
-                await MainThread.sleep(until: .now + pauseAfterLook)
+                await MainThread.sleep(until: .now + Self.pauseAfterLook)
             }
         }
     }
 
     /// Says why no attempt begins. Throws if none is left.
-    private static func report(
-        _ reason: RunRequest.Reason, for run: ScheduledRun, of job: Resource, once: OnceOptions, log: EventLog
-    ) throws {
+    private func report(_ reason: RunRequest.Reason, for run: ScheduledRun, once: OnceOptions) throws {
         switch reason {
-        case .gaveUp(let last): throw RedlockError(attemptsExhaustedBy: last, of: job, rerunOption: "--rerun")
+        case .gaveUp(let last):
+            throw RedlockError(attemptsExhaustedBy: last, of: options.resource, rerunOption: "--rerun")
         case .done(let success):
-            log.leftToOthers(run, of: job, isDone: true, isUnexpected: once.looksManual(after: success))
+            log.leftToOthers(run, of: options.resource, isDone: true, isUnexpected: once.looksManual(after: success))
         default: log.warning("run \(run) is skipped: --starting-deadline has passed", event: "tooLate")
         }
     }
 
     /// Runs the command for an attempt that has begun, stores its outcome, and releases the lock.
-    @MainThread
-    private static func work(
-        _ job: Job, on attempt: RunAttempt, as holder: JobHolder<Lease>, options: RunOptions, redlock: Redlock,
-        log: EventLog
-    ) async throws -> Outcome {
-        let variables = ["\(runVariable)=\(attempt.run.name)", "\(attemptVariable)=\(attempt.number)"]
-        let end: Job.Outcome
+    private func work(on attempt: RunAttempt, as holder: JobHolder<Lease>) async throws -> Outcome {
+        let variables = ["\(Self.runVariable)=\(attempt.run.name)", "\(Self.attemptVariable)=\(attempt.number)"]
+        let end: Job.End
         do {
-            end = try await execute(job, under: holder.lease, adding: variables, options: options, redlock: redlock)
-        } catch let error as Job.StartError {
+            end = try await execute(under: holder.lease, adding: variables)
+        } catch let error as ChildProcess.SpawnError {
             try await holder.finish(.failed(reason: error.description, exitCode: error.exitCode))
             throw error
         } catch {
@@ -138,33 +126,14 @@ extension RunCommand {
             guard error is Job.LeaseExpired else { throw error }
             throw RedlockError(.expired, "the lease ended before the command could start", resource: options.resource)
         }
-        let loss =
-            await holder.lease.lossOrLapse() ?? end.termination.map { _ in lossWhileStopped(of: options.resource) }
-        let outcome = RunAttempt.Outcome(end, loss: loss)
-        let watch =
-            outcome == .succeeded ? watchRelease(job, exitCode: ExitCode.lost, log: log) : nil
+        let loss = await holder.lease.lossOrLapse() ?? lossWhileSuspended(end.verdict)
+        let watch = end.verdict == .succeeded ? watchRelease(exit: .code(ExitCode.lost)) : nil
         defer { watch?.cancel() }
-        do { try await holder.finish(outcome) } catch { return .lost(error, end) }
-        return loss.map { .lost($0, end) } ?? .done(end)
-    }
-}
-
-extension RunCommand.Outcome {
-    /// Whether the command has failed by itself. After a loss it must not start again, because an operator may have broken its lock.
-    fileprivate var isWorthRetrying: Bool {
-        guard case .done(let end) = self else { return false }
-        return end.exitCode != 0 && end.interruption == nil && !end.wasEndedByUser
-    }
-}
-
-extension RunAttempt.Outcome {
-    fileprivate init(_ end: Job.Outcome, loss: RedlockError?) {
-        if end.termination != nil, let loss {
-            self = .failed(reason: loss.message, exitCode: ExitCode.lost)
-        } else if end.interruption != nil {
-            self = .interrupted
-        } else {
-            self = end.exitCode == 0 ? .succeeded : .failed(reason: "exit code \(end.exitCode)", exitCode: end.exitCode)
+        do {
+            try await holder.finish(end.verdict.outcome(lossReason: loss?.message ?? ""))
+            return .ran(end, loss)
+        } catch {
+            return .ran(end, error)
         }
     }
 }

@@ -19,12 +19,13 @@ struct RunOptions: Sendable {
     let minimumHold: Duration?
     /// Shared, or one of several permits.
     private let sharing: LockKind<Lease>?
-    /// Whether the command is started again whenever the lock is held again.
-    let isForever: Bool
-    let job: Job.Settings
+    let command: [[UInt8]]
+    let rules: Supervisor.Rules
+    /// Whether the grace period lasts beyond the lock.
+    let mayOutlastLock: Bool
 
     var kind: LockKind<Lease> {
-        if isForever, sharing == nil, resource.all.count == 1 { return .job }
+        if rules.isLeader, sharing == nil, resource.all.count == 1 { return .job }
         return sharing ?? minimumHold.map { .exclusive(holdingAtLeast: $0) } ?? .exclusive
     }
     /// The keys on the nodes: the prefix and each name.
@@ -51,7 +52,7 @@ struct RunOptions: Sendable {
                 "max-hold", value: .text("TIME"), help: "end the lock then, and stop COMMAND just before (no limit)"),
         ].under("The lock") + OnceOptions.options.under("A job that runs once, on one of many machines")
         + [
-            Option("forever", help: "start COMMAND again whenever the lock is held again"),
+            Option("forever", help: "wait without a limit, and start COMMAND again after a lost lock"),
             Option(
                 "grace", value: .text("TIME"),
                 help: "time from SIGTERM to SIGKILL after a loss (a tenth of the ttl, or of a shorter --max-hold)"),
@@ -87,7 +88,7 @@ struct RunOptions: Sendable {
     init(_ arguments: Arguments) throws(UsageError) {
         configuration = try ClientOptions.configuration(arguments)
         ttl = try ClientOptions.ttl(arguments)
-        isForever = arguments.has("forever")
+        let isForever = arguments.has("forever")
         minimumHold = try arguments.time("at-least", Self.holdLimits)
         sharing = try Self.sharing(arguments)
         try Self.checkCombinations(arguments)
@@ -102,6 +103,7 @@ struct RunOptions: Sendable {
         format = arguments.has("json") ? .json : arguments.has("verbose") ? .text : .quiet
         let (resource, command) = try Self.resourceAndCommand(arguments.operands)
         self.resource = resource
+        self.command = command
         for other in ["shared", "permits", "at-least"] + OnceOptions.names
         where resource.all.count > 1 && arguments.has(other) {
             throw UsageError("--\(other) cannot be combined with several resources; name one")
@@ -112,10 +114,12 @@ struct RunOptions: Sendable {
                 "--conflict-exit-code 0 cannot be combined with --once, whose exit code 0 means that the run is done; use another code"
             )
         }
-        job = Job.Settings(
-            command: command, grace: grace, mayOutlastLock: grace > margin,
-            descendantPolicy: isForever ? .ended : arguments.has("release-at-exit") ? .left : .awaited,
-            signalsAll: arguments.has("signal-all"), trustsExitCode: arguments.has("trust-exit-code"))
+        // An outer `redlock run` would record exit code 0 as the success of its run.
+        let isRecorded = once != nil || environmentVariable(RunCommand.runVariable) != nil
+        rules = Supervisor.Rules(
+            grace: grace, isLeader: isForever, releasesAtExit: arguments.has("release-at-exit"),
+            signalsAll: arguments.has("signal-all"), trustsExitCode: !isRecorded || arguments.has("trust-exit-code"))
+        mayOutlastLock = grace > margin
         nodes = try NodeOptions.list(arguments)
     }
 

@@ -2,10 +2,12 @@ import CRedlockProcess
 import RedlockPlatform
 
 /// Ctrl-C or Ctrl-\. The key is meant to end everything that the terminal started, such as a script in a loop.
-struct TerminalKey: Sendable {
+struct TerminalKey: Hashable, Sendable {
+    static let signals = [SIGINT, SIGQUIT]
+
     /// The key that killed the command, or came while no command ran. The program dies of it at its end, because a shell
     /// takes any exit code for a sign that the key was handled, and goes on with its script.
-    @MainThread static var unhandled: TerminalKey?
+    @MainThread private(set) static var unhandled: TerminalKey?
 
     let number: Int32
     /// Whether only the command's group got the signal, because it had the terminal instead of this program's group.
@@ -13,9 +15,7 @@ struct TerminalKey: Sendable {
 
     /// Makes the program die of the signal at its end, if it is the first key.
     @MainThread
-    static func keep(_ signal: ReceivedSignal) {
-        if signal.isKey, unhandled == nil { unhandled = TerminalKey(number: signal.number, missedThisGroup: false) }
-    }
+    func keep() { Self.unhandled = Self.unhandled ?? self }
 
     func endProgram() -> Never {
         // This process still blocks the signal, so `kill` does not end it yet.
@@ -27,6 +27,6 @@ struct TerminalKey: Sendable {
 extension ReceivedSignal {
     /// Whether it is a ``TerminalKey``, or may be one that an outer `redlock run` passed on.
     var isKey: Bool {
-        [SIGINT, SIGQUIT].contains(number) && (isFromTerminal || HeldLocks.inherited.hasHolder(sender))
+        TerminalKey.signals.contains(number) && (isFromTerminal || HeldLocks.inherited.hasHolder(sender))
     }
 }

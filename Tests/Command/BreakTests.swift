@@ -93,7 +93,7 @@ struct BreakTests {
     func confirmation() async throws {
         let cluster = try await startCluster(nodes: 1)
         hold(cluster)
-        let line = "\(Programs.redlock) break --timeout 30s --node \(cluster.urls[0]) r --owner \(Self.token)"
+        let line = "\(Programs.redlock) break --node-timeout 30s --node \(cluster.urls[0]) r --owner \(Self.token)"
         let hesitant = try Terminal(running: line)
         _ = await hesitant.read { $0.contains("[y/N]") }
         hesitant.type("n\n")

@@ -173,7 +173,7 @@ struct CommandLineTests {
             ["run", "job", url, "--", "true"], ["run", "--ttl", url, "r", "--", "true"],
             ["run", "-w", url, "r", "--", "true"],
             ["run", "-w\(url)", "r", "--", "true"], ["run", "-E", url, "r", "--", "true"],
-            ["doctor", "--timeout", url],
+            ["doctor", "--time-limit", url],
             ["run", "-n\(url)", "r", "--", "true"], ["run", "-x\(url)"], ["run", "--node\(url)"], ["run", "--\(url)"],
             ["doctor", "--\(url)"], ["run", "-n\(url.dropFirst(8))"],
         ]

@@ -123,45 +123,14 @@ struct DescendantTests {
         try await eventually("it ends") { hasEnded(process) }
     }
 
-    @Test("--forever kills the rest of the group before the next start")
+    @Test("--forever kills the work that its command has left running, and does not exit with 0")
     func forever() async throws {
         let cluster = try await startCluster(nodes: 1)
         let service = try cluster.start(
-            #"exec $RUN --forever --grace 50ms r -- sh -c 'trap "" TERM; sleep 600 & trap - TERM; echo worker $!; read x'"#
-        )
-        let first = try await worker(of: service)
-        service.write("end")
-        let second = try await worker(of: service)
-        #expect(hasEnded(first))
-        service.process.signal(SIGTERM)
-        kill(second, SIGKILL)
-        // Closing its input first would end the command before the signal does.
-        try await eventually("it ends") { hasEnded(service.process.id) }
-        await service.expect(exit: 128 + SIGTERM)
-    }
-
-    /// Slow: the command must outlive the signals by more than a second, and each start follows a pause.
-    @Test(
-        "--forever outlasts signals that its command handles, a reload between two runs, and a command that is missing")
-    func handled() async throws {
-        let cluster = try await startCluster(nodes: 1)
-        let folder = try TemporaryFolder()
-        let app = "\(folder.path)/app"
-        let service = try cluster.start(
-            #"ln -s /bin/sh \#(app); exec $RUN --forever r -- \#(app) -c 'trap "echo handled" INT QUIT; echo begins; "#
-                + "while test -e \(app); do sleep 0.05 & wait; done; sleep 1.1; exit 1'")
-        await service.skip(to: "begins")
-        for signal in [SIGQUIT, SIGINT] {
-            service.process.signal(signal)
-            await service.skip(to: "handled")
-        }
-        unsafe unlink(app)
-        await service.skip(to: "retrying")
-        service.process.signal(SIGHUP)
-        await service.skip(to: "retrying")
-        service.process.signal(SIGINT)
-        await service.expect(exit: 128 + SIGINT)
-        withExtendedLifetime(folder) {}
+            #"exec $RUN --forever --grace 50ms r -- sh -c 'trap "" TERM; sleep 600 & echo worker $!'"#)
+        let worker = try await worker(of: service)
+        await service.expect(exit: 143, ["run the program in the foreground"])
+        #expect(hasEnded(worker))
     }
 
     @Test("--forever ends if its command dies of a SIGINT that was passed on, or cannot be started at all")
@@ -225,7 +194,7 @@ struct DescendantTests {
         program.process.signal(SIGTERM)
         await program.skip(to: "waiting for its descendants")
         #expect(cluster.hasKey("r"))
-        await program.expect(exit: 128 + SIGTERM, ["finished", "signals: 1."])
+        await program.expect(end: .signalled(SIGTERM), ["finished", "signals: 1."])
         withExtendedLifetime(folder) {}
     }
 

@@ -10,22 +10,29 @@ import Testing
 
 @Suite("redlock run --forever", .throttled(.servers))
 struct ForeverTests {
-    @Test("--forever starts the command again, with the lock released in between, until a signal ends it")
-    func forever() async throws {
-        let cluster = try await startCluster(nodes: 3)
-        let nodes = cluster.urls.flatMap { ["--node", $0] }
-        let script = "echo begins; read line || sleep 600; exit 3"
-        let service = try Conversation(
-            CLI.words(["run"]) + nodes + ["--forever", "service", "--", "sh", "-c", script])
-        await service.expect("begins")
-        service.write("end")
-        let restart = await service.readLine()
-        #expect(restart?.contains("exit code 3; it starts again") == true)
-        await service.expect("begins")
-        #expect(cluster.hasKey("service"))
+    @Test(
+        "If the command ends by itself, --forever releases the lock and ends with the same code",
+        arguments: [Int32(0), 3])
+    func end(code: Int32) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        #expect(try await cluster.expect("$RUN --forever r -- sh -c 'echo ran; exit \(code)'", exits: code) == ["ran"])
+        #expect(!cluster.hasKey("r"))
+    }
+
+    @Test("--forever starts the command again after a lost lock, until a signal ends it")
+    func restart() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let service = try cluster.start("exec $RUN --forever --ttl 3s r -- sh -c 'echo begins; exec sleep 600'")
+        await service.skip(to: "begins")
+        cluster.takeAway("r")
+        await service.skip(to: "starts again")
+        // A reload does not end a standby.
+        service.process.signal(SIGHUP)
+        cluster.onAll("DEL", "r")
+        await service.skip(to: "begins")
         service.process.signal(SIGTERM)
-        #expect(await service.finish().status == .exited(128 + SIGTERM))
-        #expect(!cluster.hasKey("service"))
+        await service.expect(end: .signalled(SIGTERM))
+        #expect(!cluster.hasKey("r"))
     }
 
     @Test("A leader that gets SIGTERM has longer than its TTL to stop, and then the standby leads")
@@ -44,22 +51,11 @@ struct ForeverTests {
             """, saying: "one stopped two")
     }
 
-    @Test("A command that runs forever pauses for longer after each failure")
-    func backOff() async throws {
-        let cluster = try await startCluster(nodes: 1)
-        try await cluster.expect(
-            """
-            log=$(mktemp)
-            $R run --forever r -- sh -c 'date +%s%3N >>$0; exit 1' $log & job=$!
-            until [ $(wc -l <$log) -ge 4 ]; do sleep 0.1; done; kill $job; wait
-            set -- $(cat $log); rm $log; [ $(($4 - $3)) -ge 3900 ]
-            """)
-    }
-
     @Test("--forever ends if the nodes refuse its password, as `lead` does")
     func wrongPassword() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let run = "exec $RUN --forever --node \(cluster.urls[0].replacing("//", with: "//app:secret@")) r -- echo ran"
+        let run =
+            "exec $RUN --forever --node \(cluster.urls[0].replacing("//", with: "//app:secret@")) --ttl 3s r -- sh -c 'echo ran; exec sleep 600'"
         try await cluster.expect(run, exits: 69, saying: "WRONGPASS")
 
         cluster.onAll("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all")
@@ -69,11 +65,4 @@ struct ForeverTests {
         await service.expect(exit: 69, ["WRONGPASS"])
     }
 
-    @Test("--forever ends with a command that takes its time to stop after SIGQUIT, as nginx does")
-    func gracefulQuit() async throws {
-        let cluster = try await startCluster(nodes: 1)
-        let job = #"sh -c 'trap "sleep 1.1; exit 0" QUIT; kill -QUIT $PPID; while :; do sleep 0.1; done'"#
-        let service = try cluster.start("exec $RUN --forever r -- \(job)")
-        try await eventually("it ends") { hasEnded(service.process.id) }
-    }
 }

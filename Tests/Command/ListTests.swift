@@ -42,7 +42,7 @@ struct ListTests {
         }
         await leases.first { $0.resource == "job:7" }?.release()
         let listed = try await CLI.run([
-            "list", "--timeout", "60s", "--node", server.url, "job:",
+            "list", "--node-timeout", "60s", "--node", server.url, "job:",
         ])
         #expect(listed.status == .exited(0) && listed.lines.count == 1_009, "\(listed.lines.suffix(3))")
         await withDiscardingTaskGroup { group in

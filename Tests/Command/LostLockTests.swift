@@ -118,4 +118,11 @@ struct LostLockTests {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect("$RUN r -- redis-cli -p \(cluster.nodes[0].port) del r", exits: 76)
     }
+
+    @Test("A release that fails gets a warning, and does not change the exit code")
+    func failedRelease() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect(
+            "$R run r -- redis-cli -u $REDLOCK_NODES SHUTDOWN", saying: "lock 'r' may stay held until its TTL ends")
+    }
 }

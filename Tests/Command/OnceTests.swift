@@ -144,7 +144,7 @@ struct OnceTests {
 
     @Test(
         "A run is retried in the same process only if its output is a log",
-        arguments: [(">out", 1), ("> >(cat)", 1), (">out 2>&1", 0), (">/dev/null", 0), (">out --attempts 2", 0)])
+        arguments: [(">out", 1), ("> >(cat)", 1), (">out 2>&1", 0), (">/dev/null", 0), (">out --attempts 2", 1)])
     func output(redirection: String, code: Int32) async throws {
         let cluster = try await startCluster(nodes: 1)
         let folder = try TemporaryFolder()
@@ -197,7 +197,7 @@ struct OnceTests {
     func trustedExitCode() async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = #"--once v1 r -- sh -c 'trap "exit 0" TERM; kill $PPID; while :; do sleep 0.1; done'"#
-        try await cluster.expect("$RUN \(job)", exits: 143, saying: "--trust-exit-code")
+        try await cluster.start("exec $RUN \(job)").expect(end: .signalled(SIGTERM), ["--trust-exit-code"])
         try await cluster.expect("$RUN --trust-exit-code \(job)")
         try await cluster.expect("$RUN \(job)", exits: 77)
     }
@@ -243,7 +243,7 @@ struct OnceTests {
             #"exec $RUN --once 2026-12-01 r -- sh -c 'trap "exit 0" TERM INT QUIT HUP; echo begins; read x; exit 0'"#)
         await job.skip(to: "begins")
         job.process.signal(signal)
-        await job.expect(exit: 128 + signal, ["'r' is not done"])
+        await job.expect(end: .signalled(signal), ["'r' is not done"])
         try await cluster.expect("$RUN --once 2026-12-01 --attempts 1 r -- printenv REDLOCK_ATTEMPT", saying: "1")
     }
 
@@ -278,7 +278,7 @@ struct OnceTests {
         let job = try cluster.start("exec $RUN --once 2026-12-01 \(rest) -- sh -c 'sleep 600 &'")
         await job.skip(to: "command ended")
         job.process.signal(SIGUSR1)
-        await job.expect(exit: 128 + SIGUSR1, ["is not done"])
+        await job.expect(end: .signalled(SIGUSR1), ["is not done"])
     }
 
     @Test(
@@ -313,11 +313,11 @@ struct OnceTests {
         try await cluster.expect("$RUN --once v1 r -- false", exits: 77)
     }
 
-    @Test("Even with --trust-exit-code, a run is not done if its orphan had to be stopped")
-    func stoppedOrphan() async throws {
+    @Test("The exit code is not 0 if an orphan had to be stopped", arguments: ["", "--once v1 --trust-exit-code"])
+    func stoppedOrphan(options: String) async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = #"sh -c 'sleep 60 & trap "exit 0" TERM; kill $PPID; wait'"#
-        try await cluster.expect("$RUN --once v1 --trust-exit-code r -- \(job)", exits: 143, saying: "is not done")
+        try await cluster.start("exec $RUN \(options) r -- \(job)").expect(end: .signalled(SIGTERM), ["is not done"])
     }
 
     @Test("With --signal-all, a run is not done either if a worker is still stopping after the command has exited")
@@ -326,7 +326,38 @@ struct OnceTests {
         let worker = #"(trap "" TERM; kill $PPID; read line) <&3"#
         let script = #"sh -c 'trap "exit 0" TERM; exec 3<&0; \#(worker) & wait'"#
         let job = try cluster.start("exec $RUN --once v1 --trust-exit-code --signal-all r -- \(script)")
-        await job.skip(to: "the command has stopped")
-        await job.expect(exit: 143)
+        await job.skip(to: "waiting for its descendants")
+        await job.expect(end: .signalled(SIGTERM))
+    }
+
+    @Test(
+        "A retry never reuses an inherited descriptor that may carry data",
+        arguments: [
+            ("<(seq 3)", 1), ("3</etc/passwd", 1), ("3>out", 1), ("3> >(cat)", 1),
+            ("3</etc/passwd 3<&-", 0), ("3>&2", 0), ("3</dev/null", 0), ("3<empty", 0),
+        ])
+    func descriptors(redirection: String, code: Int32) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let folder = try TemporaryFolder()
+        // The pipe of an outer run is no obstacle.
+        let job = "$RUN outer -- $RUN --every 366d --retry-delay 1ms r -- sh -c '[ $REDLOCK_ATTEMPT = 2 ]' </dev/null"
+        let lines = try await cluster.expect("cd \(folder.path); touch empty; \(job) \(redirection)", exits: code)
+        #expect(lines.joined().contains("inherited descriptor") == (code != 0))
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test("A command that is killed has failed, even if redlock gets SIGTERM, as under systemd after an OOM kill")
+    func outOfMemory() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = #"$RUN --every 366d --retry-delay 1ms r -- sh -c 'trap "" TERM; kill $PPID; kill -9 $$' </dev/null"#
+        #expect(try await !cluster.expect(job, exits: 137).joined().contains("attempt 2"))
+        try await cluster.expect("$R status $LOOK r", exits: 1, saying: "exit code 137")
+    }
+
+    @Test("The next run does not supersede a --rerun that waits for the lock")
+    func rerun() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect(
+            "redis-cli -u $REDLOCK_NODES SET r other EX 3; $RUN --every 1s --rerun r -- echo ran", saying: "ran")
     }
 }

@@ -66,7 +66,7 @@ struct OutputTests {
         let output = try UnreadOutput()
         let program = try await startBlocked([Programs.redlock, word], output)
         program.signal(signal)
-        #expect(await onOwnThread { program.wait() } == .exited(128 + signal))
+        #expect(await onOwnThread { program.wait() } == .signalled(signal))
         output.leave()
     }
 

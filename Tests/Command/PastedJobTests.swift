@@ -52,7 +52,7 @@ struct PastedJobTests {
         first.process.signal(15)
         await second.skip(to: "leads")
         second.process.signal(15)
-        for pod in [first, second] { await pod.expect(exit: 143) }
+        for pod in [first, second] { await pod.expect(end: .signalled(SIGTERM)) }
     }
 
     @Test(

@@ -23,12 +23,12 @@ struct SignalTests {
         let background = try #require(await program.readLine().flatMap { Int32($0) })
         program.process.signal(signal)
         let outcome = await program.finish()
-        #expect(outcome.status == .exited(signal == SIGUSR1 ? 9 : 128 + signal))
+        #expect(outcome.status == (signal == SIGUSR1 ? .exited(9) : .signalled(signal)))
         try await eventually("the whole group is gone") { hasEnded(background) }
         #expect(!cluster.hasKey("r"))
     }
 
-    @Test("A signal during the wait ends the wait, with the exit code of the signal")
+    @Test("A signal during the wait ends the wait, and redlock dies of that signal")
     func signalWhileWaiting() async throws {
         let cluster = try await startCluster(nodes: 3)
         for node in cluster.nodes { node.command("SET", "r", "other", "PX", "300000") }
@@ -37,7 +37,7 @@ struct SignalTests {
             CLI.words(["run", "--json"]) + nodes + ["--wait", "1h", "r", "--", "true"])
         while let line = await program.readLine(), !line.contains("\"retry\"") {}
         program.process.signal(SIGTERM)
-        #expect(await program.finish().status == .exited(128 + SIGTERM))
+        #expect(await program.finish().status == .signalled(SIGTERM))
         #expect(cluster.values(of: "r") == ["other", "other", "other"])
     }
 
@@ -66,7 +66,7 @@ struct SignalTests {
     private static let asAnotherUser = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "sh", "-c"]
 
     @Test(
-        "A command that may not be signalled gets a warning at once, and its real end is reported",
+        "A command that may not be signalled gets a warning at once, and redlock waits for its end",
         .enabled(if: canDropPermissions, "permissions have to be given up"))
     func notPermitted() async throws {
         let cluster = try await startCluster(nodes: 3)
@@ -82,8 +82,7 @@ struct SignalTests {
         #expect(warning?.contains("lost lock 'r'") == true)
         let outcome = await program.finish()
         #expect(outcome.status == .exited(76))
-        #expect(outcome.lines.last?.contains("it ended by itself") == true, "\(outcome.lines)")
-        #expect(outcome.lines.last?.contains("with exit code 5") == true)
+        #expect(outcome.lines.last?.contains("could not be stopped") == true, "\(outcome.lines)")
     }
 
     @Test(
@@ -209,5 +208,15 @@ struct SignalTests {
         await slow.expect(exit: 3)
         let advised = try cluster.start("exec $RUN --signal-all \(script)")
         try await eventually("it ends") { hasEnded(advised.process.id) }
+    }
+
+    @Test(
+        "As process 1, redlock exits with 128 + n", .enabled(if: canDropPermissions, "permissions have to be given up"))
+    func firstProcess() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let script =
+            "unshare -pf --mount-proc true || exit 143; exec unshare -pf --mount-proc $RUN r -- sh -c 'kill 1; exec sleep 60'"
+        try await cluster.expect(script, exits: 143)
+        #expect(!cluster.hasKey("r"))
     }
 }

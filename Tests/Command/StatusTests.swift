@@ -131,7 +131,7 @@ struct StatusTests {
     func longPrefixListing() async throws {
         let token = String(repeating: "a", count: 40)
         let cluster = try await startCluster(nodes: 1)
-        let status = "$R status --timeout 60s --prefix k"
+        let status = "$R status --node-timeout 60s --prefix k"
         cluster.onAll("MSET", "{k}:fencing", "7")
         try await cluster.expect("$R status $LOOK --prefix ''", exits: 1)
         cluster.onAll("SET", "a[1]:fencing", token)

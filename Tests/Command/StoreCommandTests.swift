@@ -60,7 +60,7 @@ struct SQLCommandTests {
         let server = try await store.start()
         func examine(_ user: String = "client:secret") async throws -> Outcome {
             try await Self.redlock(
-                "doctor", "--timeout", "20s", "--node", server.url(user: user))
+                "doctor", "--time-limit", "20s", "--node", server.url(user: user))
         }
         // A single node is a warning.
         let fine = try await examine()

@@ -100,7 +100,7 @@ struct TLSCommandTests {
         #expect(accepted.codes == ["tlsExpired"])
         #expect(try await report("redis://127.0.0.1:\(port)").codes == ["tlsNeeded", "noQuorum"])
         let plain = try await DoctorTests().report(
-            ["rediss://127.0.0.1:\(scene.cluster.nodes[0].port)"], options + ["--timeout", "3s"])
+            ["rediss://127.0.0.1:\(scene.cluster.nodes[0].port)"], options + ["--time-limit", "3s"])
         #expect(plain.codes == ["tlsPlain", "noQuorum"])
         let stranger = try await DoctorTests().report(
             [

@@ -113,7 +113,7 @@ struct TerminalTests {
     }
 
     @Test(
-        "A command that traps Ctrl-C and QUIT, then dies of INT, ends the script unless redlock got TERM",
+        "A command that traps Ctrl-C and QUIT, then dies of INT, ends the script",
         .enabled(if: Terminal.isAvailable, "there are no terminals"), arguments: ["-INT $$", "$PPID", "-INT $PPID"])
     func promptAfterKeys(kill: String) async throws {
         let cluster = try await startCluster(nodes: 1)
@@ -128,7 +128,7 @@ struct TerminalTests {
             _ = await terminal.read { $0.contains(prompt) }
             terminal.type(answer)
         }
-        #expect(await terminal.status() == (kill == "$PPID" ? .exited(130) : .signalled(SIGINT)))
+        #expect(await terminal.status() == .signalled(SIGINT))
     }
 
     @Test(

@@ -146,7 +146,7 @@ struct TicketTests {
         let program = try cluster.start("\(full) --ttl 60s r")
         try await TestNodes(cluster).waitUntilAllHave("r")
         program.process.signal(SIGTERM)
-        await program.expect(exit: 128 + SIGTERM)
+        await program.expect(end: .signalled(SIGTERM))
         #expect(!cluster.hasKey("r"))
     }
 

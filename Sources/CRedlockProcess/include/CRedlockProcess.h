@@ -65,10 +65,10 @@ static inline struct timespec cprocess_timespec(long nanoseconds) {
 // NULL is no limit. Only one thread of a process may call it.
 int cprocess_take_signal(const sigset_t *signals, siginfo_t *info, const struct timespec *limit);
 
-// Ends this process by a signal, without a core dump.
+// Ends this process by a signal, without a core dump. Process 1 exits with 128 + n instead.
 __attribute__((noreturn)) void cprocess_die_of(int number);
 
-// Installs a handler that ends this process: by the signal if the kernel sent it, otherwise with the exit code 128 + n.
+// Installs cprocess_die_of as the handler, because process 1 ignores a signal that has none.
 void cprocess_end_on(int number);
 
 // Members of siginfo_t that are macros: whether the kernel sent a signal, as it does for the keys of a terminal, and

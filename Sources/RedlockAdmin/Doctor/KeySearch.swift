@@ -123,7 +123,7 @@ package struct KeySearch: Sendable {
         return result
     }
 
-    private var timedOut: String { "the search timed out after \(timeLimit.text); raise --timeout" }
+    private var timedOut: String { "the search timed out after \(timeLimit.text); raise --node-timeout" }
 
     private func searchRedis(_ address: NodeAddress, until deadline: Int64) -> NodeResult {
         var result = NodeResult()

@@ -112,7 +112,7 @@ struct DoctorTests {
         cluster.nodes[2].pause()
         defer { for node in cluster.nodes[1...2] { node.resume() } }
         let start = ContinuousClock.now
-        let two = try await report(cluster.urls, ["--timeout", "10s"])
+        let two = try await report(cluster.urls, ["--time-limit", "10s"])
         // One after the other, they would take two timeouts. The timeout is long because the machine may be slow.
         #expect(ContinuousClock.now - start < .seconds(20))
         #expect(two.exit_code == 69 && two.codes == ["refused", "hung", "hung", "noQuorum"])
@@ -263,7 +263,7 @@ extension DoctorTests {
         try Self.closeToStrangers(node)
         func doctor(_ prefix: String) async throws -> Programs.Outcome {
             let script =
-                #"exec "$1" doctor --timeout 30s --node-timeout 1m --node "$2" --key-prefix "$(printf '\#(prefix)')""#
+                #"exec "$1" doctor --time-limit 30s --node-timeout 1m --node "$2" --key-prefix "$(printf '\#(prefix)')""#
             let url = "redis://redlock:secret@127.0.0.1:\(node.port)"
             return try await Programs.run(["sh", "-c", script, "sh", Programs.redlock, url])
         }
@@ -376,7 +376,7 @@ extension DoctorTests {
         arguments: [
             ([], "no nodes"), (["--node", "http://a"], "unknown scheme"),
             (["--node", "redis://a", "b"], "unexpected argument 'b'"),
-            (["--node", "redis://a", "--node", "redis://a"], "twice"), (["--timeout", "0s"], "--timeout"),
+            (["--node", "redis://a", "--node", "redis://a"], "twice"), (["--time-limit", "0s"], "--time-limit"),
             (["--quarantine", "long"], "off, or a time"),
         ])
     func usage(_ arguments: [String], _ words: String) async throws {

@@ -46,7 +46,7 @@ struct SeveralHostsTests {
         try standby.promote()
         let both = primary.url.replacing("127.0.0.1", with: "127.0.0.1:\(standby.port),localhost")
         let diagnosis = try await CLI.run([
-            "doctor", "--json", "--timeout", "60s", "--node", both,
+            "doctor", "--json", "--time-limit", "60s", "--node", both,
         ])
         #expect(diagnosis.lines.joined().contains("several of its hosts"))
         primary.kill()

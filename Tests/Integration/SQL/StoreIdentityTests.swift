@@ -88,7 +88,7 @@ struct StoreIdentityTests {
         let server = try await store.start()
         try server.declareRestored()
         func look(_ words: String...) async throws -> String {
-            try await CLI.run(words + ["--timeout", "20s", "--node", server.url]).lines
+            try await CLI.run(words + ["--node-timeout", "20s", "--node", server.url]).lines
                 .joined()
         }
         #expect(try await look("status", "resource").contains("is free"))
@@ -236,7 +236,7 @@ struct PostgreSQLIdentityTests {
         let server = try await PostgreSQLServer.start()
         func identity() async throws -> String? {
             let doctor = try await CLI.run([
-                "doctor", "--json", "--timeout", "20s", "--node", server.url,
+                "doctor", "--json", "--time-limit", "20s", "--node", server.url,
             ])
             return doctor.lines.joined().split(separator: ",").first { $0.contains("run_id") }.map { String($0) }
         }
@@ -297,7 +297,7 @@ struct EtcdIdentityTests {
         let server = try await EtcdServer.start()
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
         server.refuse(.outOfMemory)
-        let doctor = try await CLI.run(["doctor", "--timeout", "20s", "--node", server.url])
+        let doctor = try await CLI.run(["doctor", "--time-limit", "20s", "--node", server.url])
         #expect(doctor.status == .exited(69) && doctor.lines.joined().contains("NOSPACE"), "\(doctor.lines)")
     }
 }

@@ -31,8 +31,8 @@ enum CLI {
         switch subcommand {
         case "run", "acquire", "extend", "release":
             ["--node-timeout", "10s", "--connect-timeout", "40s"]
-        case "doctor": ["--node-timeout", "1m", "--timeout", "30s"]
-        case "status", "list", "break": ["--timeout", "30s"]
+        case "doctor": ["--node-timeout", "1m", "--time-limit", "30s"]
+        case "status", "list", "break": ["--node-timeout", "30s"]
         default: []
         }
     }

@@ -3,14 +3,18 @@ import RedlockServers
 import Testing
 
 extension LocalCluster {
+    /// A descriptor that the test runner has leaked would prevent retries.
+    private static let closingInheritedDescriptors =
+        #"for n in /dev/fd/*; do n=${n##*/}; ((n < 3)) || exec {n}>&-; done; "#
+
     /// Starts a line of bash with these nodes in REDLOCK_NODES. `$R` is the command. `$RUN` and `$ACQUIRE` have the longer
     /// timeouts of ``CLI``, and so has `$LOOK` for subcommands that acquire no lock.
     func start(_ script: String) throws -> Conversation {
         try Conversation([
             "env", "--default-signal", "REDLOCK_NODES=\(urls.joined(separator: ","))", "R=\(Programs.redlock)",
             "RUN=\(CLI.line(["run"]))", "ACQUIRE=\(CLI.line(["acquire"]))",
-            "LOOK=--timeout 10s",
-            "bash", "-c", script,
+            "LOOK=--node-timeout 10s",
+            "bash", "-c", Self.closingInheritedDescriptors + script,
         ])
     }
 
@@ -44,10 +48,17 @@ extension Conversation {
     func expect(exit code: Int32, _ parts: [String] = [], sourceLocation: SourceLocation = #_sourceLocation) async
         -> [String]
     {
+        await expect(end: .exited(code), parts, sourceLocation: sourceLocation)
+    }
+
+    @discardableResult
+    func expect(end: ChildProcess.Status, _ parts: [String] = [], sourceLocation: SourceLocation = #_sourceLocation)
+        async -> [String]
+    {
         let (lines, status) = await finish()
         let text = lines.joined(separator: "\n")
         #expect(
-            status == .exited(code) && parts.allSatisfy { text.contains($0) }, "\(status): \(text.suffix(2_000))",
+            status == end && parts.allSatisfy { text.contains($0) }, "\(status): \(text.suffix(2_000))",
             sourceLocation: sourceLocation)
         return lines
     }

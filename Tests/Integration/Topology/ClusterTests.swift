@@ -31,7 +31,7 @@ struct ClusterTests {
             $R status $LOOK --prefix held
             $R break $LOOK -y --owner ${ticket:9:8} held1; $R status $LOOK held1 || test $? = 1
             $R admin forget-counters --older-than 1h
-            $R doctor --timeout 60s || test $? = 1
+            $R doctor --time-limit 60s || test $? = 1
             """, saying: "held3", "3 counters, 0 deleted", "a cluster of 3 shards", "keys begin with {redlock")
     }
 
@@ -84,7 +84,7 @@ struct ClusterTests {
         for lease in leases { try await lease.extend() }
         #expect(await redlock.answer().contains("its hash slot is being moved"))
         try await cluster.expect("$R status $LOOK --prefix r", exits: 69, saying: "is being moved")
-        try await cluster.expect("$R doctor --timeout 60s", exits: 69, saying: "--cluster fix")
+        try await cluster.expect("$R doctor --time-limit 60s", exits: 69, saying: "--cluster fix")
         let (newcomer, _) = try Redlock.withQuarantine([cluster.url])
         #expect(try await newcomer.status(of: "r").state == .held)
 
@@ -173,7 +173,7 @@ struct ClusterTests {
         #expect((65...95).contains(granted))
         #expect(await !redlock.health.hasQuorum)
         try await cluster.expect(
-            "$R doctor --timeout 60s --partitions 12 --node \(cluster.primaries[0].url)", exits: 1,
+            "$R doctor --time-limit 60s --partitions 12 --node \(cluster.primaries[0].url)", exits: 1,
             saying: "partitions [0, 1, 2, 3] have no primary")
         for node in cluster.primaries {
             try await eventually("it has a connection for each partition") {

@@ -83,7 +83,7 @@ struct FailoverServiceTests {
     func unnoticedRestart() async throws {
         let cluster = try await startCluster(nodes: 3)
         try await RedisNode(server: cluster.nodes[0]).restart()
-        let doctor = "$R doctor --timeout 30s || true"
+        let doctor = "$R doctor --time-limit 30s || true"
         try await cluster.expect(doctor, saying: "redlock run any -- true")
         try await cluster.expect("$R run --node-timeout 10s any -- true")
         try await cluster.expect(doctor, saying: "ends by itself")

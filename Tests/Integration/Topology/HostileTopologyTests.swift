@@ -34,7 +34,7 @@ struct HostileTopologyTests {
     func twemproxy() async throws {
         let (proxy, shell) = (try HostileServer(.closesAtInfo), try await startCluster(nodes: 1))
         try await shell.expect("$RUN --node \(proxy.url) -n r -- true", exits: 69, saying: "twemproxy")
-        try await shell.expect("$R doctor --timeout 60s --node \(proxy.url)", exits: 69, saying: "twemproxy")
+        try await shell.expect("$R doctor --time-limit 60s --node \(proxy.url)", exits: 69, saying: "twemproxy")
     }
 
     @Test("Every script touches only the keys that it declares")

@@ -15,7 +15,7 @@ struct SentinelTests {
         let set = try await LocalSentinels.start()
         try await set.expect(
             "set -e; $R init; t=$($ACQUIRE --fencing held); $R status $LOOK --prefix h; $R break $LOOK -y --owner ${t:9:8} held; "
-                + "$R admin forget-counters --older-than 1h; $R doctor --timeout 60s || test $? = 1",
+                + "$R admin forget-counters --older-than 1h; $R doctor --time-limit 60s || test $? = 1",
             saying: "held", "1 counters", "a set of Sentinels",
             "down-after-milliseconds")
     }
