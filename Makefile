@@ -15,6 +15,17 @@ with_traits = $(if $(traits),--traits $(traits))
 trait_flags = $(with_traits) --scratch-path .build-traits -debug-info-format none
 needs = NEEDS=$(traits) .ci/needs
 
+# Builds the program that the target names. It contains the Swift runtime, and hiredis, whose shared library has another name in each
+# release of Debian. The linker takes hiredis' archive because it first searches a folder that has nothing else. glibc stays shared,
+# because the libraries of the traits are loaded at run time.
+archives = .build-traits/archives
+hiredis = $(or $(wildcard /usr/local/lib/libhiredis.a),"$$(clang -print-file-name=libhiredis.a)")
+define build_program
+@$(needs)
+@mkdir -p $(archives) && cp $(hiredis) $(archives)
+swift build -c release --static-swift-stdlib -Xlinker -L$(archives) --product $@ $(trait_flags)
+endef
+
 # `make test-all` also tests a build with every package trait. It has a folder of its own, because a build with other traits
 # compiles everything anew.
 every_trait = --traits TLS,PostgreSQL,MySQL,Etcd
@@ -38,7 +49,7 @@ help:
 	@echo "make redlock-sim   build the simulator"
 	@echo "make install   install the programs that have been built, with manual pages and completions, below PREFIX (/usr/local)"
 	@echo "make uninstall remove them"
-	@echo "make deb       make a package for this release of Debian or Ubuntu (installs debhelper if it is missing)"
+	@echo "make deb       make a package for this and later releases of Debian or Ubuntu (installs debhelper if it is missing)"
 	@echo "make release   check a release, and make its tar, package and check sums; TRIAL=yes tries it before a release"
 	@echo "make api       name the changes of the public API that break callers of the last release, or of SINCE=commit"
 	@echo "make demo      watch two contenders, and nodes that die and come back (installs what is missing)"
@@ -68,8 +79,7 @@ demo:
 	@"$$(swift build --show-bin-path)/redlock-demo"
 
 redlock-bench:
-	@$(needs)
-	swift build -c release --static-swift-stdlib --product redlock-bench $(trait_flags)
+	$(build_program)
 
 bench: redlock-bench
 	@$(built)-bench $(BENCH_FLAGS)
@@ -115,13 +125,11 @@ test-rest: test-traits
 	@SWIFT_FLAGS="--filter RedlockStoreTests --filter RedlockIntegrationTests $(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
 
 redlock-sim:
-	@$(needs)
-	swift build -c release --static-swift-stdlib --product redlock-sim $(trait_flags)
+	$(build_program)
 	clang -O2 -shared -fPIC -Wl,-z,relro -ISimulation/ClockShim/include Simulation/ClockShim/*.c -o $(dir $(built))libredlock-clock.so
 
 redlock:
-	@$(needs)
-	swift build -c release --static-swift-stdlib --product redlock $(trait_flags)
+	$(build_program)
 	@echo "built: $(built), with the traits: $(or $(traits),none)"
 	@echo "where it runs, it needs:" $$(readelf --dynamic $(built) | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p') \
 		$(if $(traits),"and the library of a trait when a URL needs it")

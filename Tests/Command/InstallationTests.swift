@@ -126,6 +126,7 @@ struct InstallationTests {
         ] {
             #expect(Folder.text(of: "\(root)/\(file)")?.hasPrefix(beginning) == true, "\(file)")
         }
+        #expect(Folder.text(of: "\(root)/share/doc/redlock/LICENSE.hiredis")?.contains("in binary form") == true)
         #expect(try await Programs.run(script + ["--remove"]).status == .exited(0))
         #expect(try await Programs.run(["find", folder.path, "!", "-type", "d"]).lines == [])
         // Without the command nobody knows which pages it had.

@@ -11,7 +11,9 @@ FROM swift:6.3-bookworm AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends busybox ca-certificates make tzdata
 COPY . /redlock
 # Installs what is missing for the build.
-RUN make -C /redlock redlock && install -D --strip /redlock/.build-traits/release/redlock /image/usr/local/bin/redlock
+RUN make -C /redlock redlock && install -D --strip /redlock/.build-traits/release/redlock /image/usr/local/bin/redlock \
+    && mkdir -p /image/usr/local/share/doc/redlock \
+    && /redlock/.ci/packaging/hiredis-license >/image/usr/local/share/doc/redlock/LICENSE.hiredis
 WORKDIR /image
 # The command loads libssl at its first use, so ldd does not find it by itself.
 RUN cp --parents --dereference /bin/busybox /etc/ssl/certs/ca-certificates.crt \
@@ -21,12 +23,12 @@ RUN cp --parents --dereference /bin/busybox /etc/ssl/certs/ca-certificates.crt \
     && ln -s /etc/ssl/certs/ca-certificates.crt usr/lib/ssl/cert.pem && ln -s /bin/busybox usr/bin/env \
     && for name in $(busybox --list); do [ -e "bin/$name" ] || ln -s busybox "bin/$name"; done
 
-# The release of Debian is that of the build, because the command needs the same libhiredis.
+# Any image will do whose glibc is at least as new as that of the build.
 FROM debian:bookworm-slim AS debian
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends ca-certificates libhiredis0.14 libssl3 tzdata \
+    && apt-get install --yes --no-install-recommends ca-certificates libssl3 tzdata \
     && rm -rf /var/lib/apt/lists/*
-COPY --from=build /image/usr/local/bin/redlock /usr/local/bin/
+COPY --from=build /image/usr/local /usr/local
 USER 10001:10001
 ENTRYPOINT ["redlock"]
 CMD ["help"]
