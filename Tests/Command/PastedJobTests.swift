@@ -31,7 +31,7 @@ struct PastedJobTests {
     @Test(
         "A short report runs once, although three machines start it",
         arguments: [
-            rest(after: "ExecStart=/usr/local/bin/redlock run ", in: "docs/guides/jobs.md"), container("\"--schedule"),
+            rest(after: "ExecStart=redlock run ", in: "docs/guides/jobs.md"), container("\"--schedule"),
         ])
     func once(arguments: String?) async throws {
         let cluster = try await startCluster(nodes: 1)
@@ -73,7 +73,7 @@ struct PastedJobTests {
         try folder.write("REDLOCK_NODES=\(cluster.urls[0])\n", to: "conf")
         let line = try #require(TextFile.lines(of: "docs/guides/jobs.md").first { $0.hasPrefix("    0 3 * * *") })
         let job = line.dropFirst(14).replacing(
-            "/usr/local/bin/redlock run", with: "REDLOCK_CONFIG=\(folder.path)/conf $RUN"
+            "redlock run", with: "REDLOCK_CONFIG=\(folder.path)/conf $RUN"
         )
         .replacing("/usr/local/bin/report", with: "env")
         let lines = try await cluster.expect("env -i ASAN_OPTIONS=$ASAN_OPTIONS TZ=AEST-10 \(job)", saying: "T17:00Z")
