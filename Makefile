@@ -43,7 +43,7 @@ export PREFIX DESTDIR
 export SWIFT_DETERMINISTIC_HASHING = 1
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help api bench budget build-trait-tests charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench redlock-sim sanitize sim lint macos model mutants uninstall
+.PHONY: help api bench budget build-trait-tests charts check compare deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 test-kubernetes redlock redlock-bench redlock-sim sanitize sim lint macos model mutants uninstall
 help:
 	@echo "make redlock   build the command, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
 	@echo "make redlock-sim   build the simulator"
@@ -60,6 +60,7 @@ help:
 	@echo "make test-portable the tests with threads and sockets, on the POSIX calls that macOS uses in place of those of Linux"
 	@echo "make test-compose  run tests on the containers of docker-compose.yml (needs a Docker engine)"
 	@echo "make test-debian13 build and run the tests with real servers in Debian 13, on Redis and on Valkey"
+	@echo "make test-kubernetes   give the documented manifests to the API server and the scheduler of Kubernetes"
 	@echo "make bench     measure the library beside a bare client, in one run"
 	@echo "make budget    check the instructions and allocations of a lock and the memory of a lease against their limits"
 	@echo "make sanitize  the tests with threads and sockets under both sanitizers; TRAITS= adds stores"
@@ -153,6 +154,9 @@ api:
 test-compose:
 	@.ci/needs
 	@SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/compose
+
+test-kubernetes:
+	@.ci/kubernetes
 
 # If no chroot can be made, prints one line and fails with 78. A chroot needs root, debootstrap and a source of packages.
 test-debian13:

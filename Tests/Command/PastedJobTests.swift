@@ -55,6 +55,16 @@ struct PastedJobTests {
         for pod in [first, second] { await pod.expect(end: .signalled(SIGTERM)) }
     }
 
+    @Test("The check for a leader fails unless the lock is held")
+    func noLeader() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let check = try #require(Self.rest(after: "command: [sh, -c, \"", in: Self.kubernetes)).dropLast(2)
+            .replacing("redlock", with: "$R")
+        try await cluster.expect("sleep() { :; }; \(check)", exits: 1)
+        // A leader appears between the two checks.
+        try await cluster.expect("sleep() { $R acquire scheduler; }; \(check)")
+    }
+
     @Test(
         "The documented Kubernetes readiness probe passes only once the node grants locks",
         .slow("it waits for a quarantine"))
