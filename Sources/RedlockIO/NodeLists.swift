@@ -11,16 +11,19 @@ package struct NodeLists: Sendable {
     ///
     /// - Parameters:
     ///   - old: The list that `urls` replaces; nil if there is only one list.
-    ///   - parse: Reads one URL.
+    ///   - parse: Reads one URL. Its errors get the position of the URL, counted from the start of the old list.
     package init(
         _ urls: [String], replacing old: [String]?, parse: (String) throws(NodeAddress.ParseError) -> NodeAddress
     ) throws(NodeAddress.ParseError) {
         let parts = [old, urls].compactMap { $0 }
         try Self.check(parts)
+        var position = 0
         for part in parts {
             var list = NodeSet()
             for url in part {
-                let address = try parse(url)
+                position += 1
+                let address: NodeAddress
+                do { address = try parse(url) } catch { throw NodeAddress.error("node \(position): \(error)") }
                 let node = try register(address, for: list)
                 list.insert(node)
             }

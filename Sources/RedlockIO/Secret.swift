@@ -50,7 +50,7 @@ extension NodeAddress {
         do throws(ParseError) {
             use(try Secret(user: user, file: passwordFile))
         } catch {
-            throw ParseError(description: "the node \(self): \(error)")
+            throw ParseError(description: "\(self): \(error)")
         }
     }
 }

@@ -3,16 +3,14 @@ internal import RedlockPlatform
 // All stores share one form of URL: `scheme://[user:password@]hosts[/path][?options]`.
 
 extension NodeAddress {
-    /// Says what is wrong with a URL and how to write it. Never contains a password.
+    /// Says what is wrong with a URL and how to write it. It never quotes the URL: until that is parsed, any part may be a password.
     package struct ParseError: Error, Hashable, CustomStringConvertible {
         package var description: String
 
         package init(description: String) { self.description = description }
     }
 
-    static func error(_ url: String, problem: String) -> ParseError {
-        ParseError(description: "'\(withoutSecrets(url))': \(problem)")
-    }
+    static func error(_ problem: String) -> ParseError { ParseError(description: problem) }
 
     /// Advice on escaping, added to errors that an unescaped character in a password may have caused.
     static let escapingAdvice = "in a password, write # as %23, ? as %3F, / as %2F, @ as %40, % as %25"
@@ -20,14 +18,14 @@ extension NodeAddress {
     package init(_ url: String) throws(ParseError) {
         let parts = try URLParts(url)
         let store = parts.scheme.store
-        guard store.isBuilt else { throw Self.error(url, problem: store.missing) }
+        guard store.isBuilt else { throw Self.error(store.missing) }
         let options = try URLOptions(parts)
         if parts.scheme.layout == .socket {
-            self.init(endpoint: try Self.parseSocket(parts.location, url: url))
+            self.init(endpoint: try Self.parseSocket(parts.location))
         } else {
-            try self.init(members: parts.hosts, defaultPort: parts.scheme.defaultPort, url: url)
+            try self.init(members: parts.hosts, defaultPort: parts.scheme.defaultPort)
             guard otherMembers.isEmpty || parts.scheme.hasMembers else {
-                throw Self.error(url, problem: "name one host, the primary; each node has its own URL")
+                throw Self.error("name one host, the primary; each node has its own URL")
             }
         }
         self.store = store
@@ -48,25 +46,22 @@ extension NodeAddress {
     }
 
     private mutating func readPath(of parts: URLParts, options: URLOptions) throws(ParseError) {
-        let url = parts.url
         switch store {
         case .redis: try readRedisPath(of: parts, options: options)
         case .etcd:
             guard parts.path.isEmpty else {
-                throw Self.error(url, problem: "etcd has no databases; write etcd://host[:port]")
+                throw Self.error("etcd has no databases; write etcd://host[:port]")
             }
         case .postgreSQL, .mariaDB:
             guard !parts.path.isEmpty else {
-                throw Self.error(
-                    url, problem: "the database is missing; write \(store.scheme)://user:password@host/database")
+                throw Self.error("the database is missing; write \(store.scheme)://user:password@host/database")
             }
-            databaseName = try Self.percentDecoded(parts.path, url: url)
-            schema = try Self.parseSchema(options[.schema] ?? "public", url: url)
+            databaseName = try Self.percentDecoded(parts.path)
+            schema = try Self.parseSchema(options[.schema] ?? "public")
         }
     }
 
     private mutating func readRedisPath(of parts: URLParts, options: URLOptions) throws(ParseError) {
-        let url = parts.url
         var path = parts.path
         switch parts.scheme.layout {
         case .server: break
@@ -76,47 +71,44 @@ extension NodeAddress {
             let name = path.prefix { $0 != "/" }
             guard !name.isEmpty else {
                 throw Self.error(
-                    url,
-                    problem: "the name of the primary is missing; write redis+sentinel://a:26379,b:26379,c:26379/NAME")
+                    "the name of the primary is missing; write redis+sentinel://a:26379,b:26379,c:26379/NAME")
             }
             path = path[name.endIndex...].dropFirst()
             let credentials = options[.sentinelPassword].map { Secret(user: options[.sentinelUser], password: $0) }
-            topology = .sentinel(name: try Self.percentDecoded(name, url: url), credentials: credentials)
+            topology = .sentinel(name: try Self.percentDecoded(name), credentials: credentials)
         }
-        database = try Self.parseDatabase(options.value(of: .database, or: String(path)) ?? "0", url: url)
+        database = try Self.parseDatabase(options.value(of: .database, or: String(path)) ?? "0")
     }
 
     private mutating func readCredentials(of parts: URLParts, options: URLOptions) throws(ParseError) {
-        let url = parts.url
-        user = try options.value(of: .user, or: Self.percentDecoded(parts.user, url: url))
-        password = try options.value(of: .password, or: Self.percentDecoded(parts.password, url: url))
+        user = try options.value(of: .user, or: Self.percentDecoded(parts.user))
+        password = try options.value(of: .password, or: Self.percentDecoded(parts.password))
         passwordFile = options[.passwordFile]
         guard password == nil || passwordFile == nil else {
-            throw Self.error(url, problem: "give either a password or password-file; with the file, write user@host")
+            throw Self.error("give either a password or password-file; with the file, write user@host")
         }
         let hasPassword = password != nil || passwordFile != nil
         // The SQL stores have other ways to sign in, such as certificates and ~/.pgpass.
         switch store {
         case .redis where !hasPassword && ![nil, "default"].contains(user):
-            throw Self.error(url, problem: "the password is missing; write user:password@ or :password@")
+            throw Self.error("the password is missing; write user:password@ or :password@")
         case .etcd where hasPassword != (user != nil):
-            throw Self.error(
-                url, problem: "the \(hasPassword ? "user" : "password") is missing; write etcd://user:password@host")
+            throw Self.error("the \(hasPassword ? "user" : "password") is missing; write etcd://user:password@host")
         default: break
         }
     }
 
     /// Parses hosts with commas between them.
-    private init(members text: Substring, defaultPort: UInt16, url: String) throws(ParseError) {
+    private init(members text: Substring, defaultPort: UInt16) throws(ParseError) {
         var members: [Endpoint] = []
         for authority in text.split(separator: ",", omittingEmptySubsequences: false) {
-            let (host, port) = try Self.parseAuthority(authority, defaultPort: defaultPort, url: url)
+            let (host, port) = try Self.parseAuthority(authority, defaultPort: defaultPort)
             members.append(.tcp(host: SocketAddress.canonical(host.lowercased()), port: port))
         }
         guard members.count <= Self.mostMembers else {
-            throw Self.error(url, problem: "name at most \(Self.mostMembers) members")
+            throw Self.error("name at most \(Self.mostMembers) members")
         }
-        guard Set(members).count == members.count else { throw Self.error(url, problem: "name each member once") }
+        guard Set(members).count == members.count else { throw Self.error("name each member once") }
         // Sorted, so that the node has one name in tickets and lists.
         members.sort { $0.description < $1.description }
         self.init(endpoint: members[0], otherMembers: Array(members.dropFirst()))
@@ -124,80 +116,70 @@ extension NodeAddress {
 
     /// Parses `host[:port]`. An IPv6 address must be in brackets.
     private static func parseAuthority(
-        _ authority: Substring, defaultPort: UInt16, url: String
+        _ authority: Substring, defaultPort: UInt16
     ) throws(ParseError) -> (host: Substring, port: UInt16) {
         let host: Substring
         var portText: Substring?
         if authority.hasPrefix("[") {
             guard let close = authority.firstIndex(of: "]") else {
-                throw error(url, problem: "the closing ] of the IPv6 address is missing")
+                throw error("the closing ] of the IPv6 address is missing")
             }
             host = authority[authority.index(after: authority.startIndex)..<close]
             let after = authority[authority.index(after: close)...]
             guard after.isEmpty || after.hasPrefix(":") else {
-                throw error(url, problem: "only :port may follow ]")
+                throw error("only :port may follow ]")
             }
             portText = after.isEmpty ? nil : after.dropFirst()
         } else {
             let parts = authority.split(separator: ":", omittingEmptySubsequences: false)
             guard parts.count <= 2 else {
-                throw error(url, problem: "write an IPv6 address in brackets: redis://[::1]:6379 (\(escapingAdvice))")
+                throw error("write an IPv6 address in brackets: redis://[::1]:6379 (\(escapingAdvice))")
             }
             host = parts[0]
             portText = parts.count == 2 ? parts[1] : nil
         }
         guard !host.isEmpty else {
-            throw error(url, problem: "the host is missing; write user:password@host (\(escapingAdvice))")
+            throw error("the host is missing; write user:password@host (\(escapingAdvice))")
         }
         guard !host.utf8.contains(0x20), host.printable == host else {
-            throw error(url, problem: "a host name must have no spaces or control characters")
+            throw error("a host name must have no spaces or control characters")
         }
         // With a host of this name, two lists would count as one, and clients would not exclude each other.
         guard !host.contains("|") else {
-            throw error(
-                url,
-                problem: "a host name cannot contain '|'; give two lists of nodes in REDLOCK_NODES, or as a NodeList")
+            throw error("a host name cannot contain '|'; give two lists of nodes in REDLOCK_NODES, or as a NodeList")
         }
         guard let portText else { return (host, defaultPort) }
         guard let port = UInt16(portText), port > 0, !portText.hasPrefix("+") else {
-            throw error(
-                url,
-                problem: "the port is not a number from 1 to 65535; an @ must follow a password (\(escapingAdvice))")
+            throw error("the port is not a number from 1 to 65535; an @ must follow a password (\(escapingAdvice))")
         }
         return (host, port)
     }
 
-    private static func parseSocket(_ text: Substring, url: String) throws(ParseError) -> Endpoint {
-        let path = try percentDecoded(text, url: url)
+    private static func parseSocket(_ text: Substring) throws(ParseError) -> Endpoint {
+        let path = try percentDecoded(text)
         guard path.hasPrefix("/") else {
             throw error(
-                url,
-                problem:
-                    "the path of a socket must be absolute: unix:///run/redis.sock; write @ as %40 (\(escapingAdvice))"
+                "the path of a socket must be absolute: unix:///run/redis.sock; write @ as %40 (\(escapingAdvice))"
             )
         }
         guard path.utf8.count <= pathBytes else {
-            throw error(url, problem: "the path of a socket must have at most \(pathBytes) bytes")
+            throw error("the path of a socket must have at most \(pathBytes) bytes")
         }
         return .unix(path: path)
     }
 
     /// Accepts only names that need no escape in SQL. Returns nil for `public`, so that one node has one address.
-    private static func parseSchema(_ name: String, url: String) throws(ParseError) -> String? {
+    private static func parseSchema(_ name: String) throws(ParseError) -> String? {
         let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_" || $0 == "-") }
         guard isPlain, name.count <= 63, !name.hasPrefix("pg_") else {
-            throw error(
-                url, problem: "a schema must have 1 to 63 letters, digits, _ and -, and must not begin with pg_")
+            throw error("a schema must have 1 to 63 letters, digits, _ and -, and must not begin with pg_")
         }
         return name == "public" ? nil : name
     }
 
-    private static func parseDatabase(_ text: String, url: String) throws(ParseError) -> Int {
+    private static func parseDatabase(_ text: String) throws(ParseError) -> Int {
         guard let number = Int(text), number >= 0, number <= 65_535, !text.hasPrefix("+") else {
-            // The text may be the end of a password. Quote it only if the URL shows it too.
-            let shown = text.printable
-            let quoted = withoutSecrets(url).hasSuffix(shown) ? " '\(shown)'" : ""
-            throw error(url, problem: "the database\(quoted) is not a number from 0 to 65535 (\(escapingAdvice))")
+            throw error("the database is not a number from 0 to 65535 (\(escapingAdvice))")
         }
         return number
     }
@@ -209,7 +191,7 @@ extension NodeAddress {
         return (text[..<index], text[text.utf8.index(after: index)...])
     }
 
-    static func percentDecoded(_ text: Substring, url: String) throws(ParseError) -> String {
+    static func percentDecoded(_ text: Substring) throws(ParseError) -> String {
         func digit(_ byte: UInt8?) -> UInt8? {
             byte.flatMap { Character(UnicodeScalar($0)).hexDigitValue.map(UInt8.init) }
         }
@@ -221,14 +203,14 @@ extension NodeAddress {
                 continue
             }
             guard let high = digit(rest.next()), let low = digit(rest.next()) else {
-                throw error(url, problem: "two hexadecimal digits must follow %; write a literal % as %25")
+                throw error("two hexadecimal digits must follow %; write a literal % as %25")
             }
             bytes.append(high << 4 | low)
         }
         guard let decoded = String(validating: bytes, as: UTF8.self) else {
-            throw error(url, problem: "the % escapes are not valid UTF-8; write a literal % as %25")
+            throw error("the % escapes are not valid UTF-8; write a literal % as %25")
         }
-        guard !bytes.contains(0) else { throw error(url, problem: "a URL cannot contain %00") }
+        guard !bytes.contains(0) else { throw error("a URL cannot contain %00") }
         return decoded
     }
 }

@@ -6,33 +6,34 @@ internal import RedlockPlatform
 /// could turn off TLS in silence, or lock on another server. The rule, for every store: *an option that concerns security or the
 /// choice of the server is honoured or refused, a near miss of a ``URLOption`` is refused, and the rest is ignored.*
 struct URLOptions {
-    private let url: String
     private var values: [URLOption: String] = [:]
     private(set) var ignored: [String] = []
 
     init(_ parts: URLParts) throws(NodeAddress.ParseError) {
-        url = parts.url
         let store = parts.scheme.store
         let known = URLOption.all.filter { $0.stores.contains(store) }
-        for pair in parts.query.split(separator: "&") {
+        for (number, pair) in zip(1..., parts.query.split(separator: "&")) {
             let (rawName, rawValue) = pair.cut(at: "=")
             // A word without `=` may be the end of a password, so the message does not repeat it.
             guard pair.contains("=") else { throw error("write options as NAME=VALUE (\(NodeAddress.escapingAdvice))") }
-            let name = OptionName(try NodeAddress.percentDecoded(rawName, url: url))
+            let name = OptionName(try NodeAddress.percentDecoded(rawName))
+            // After a password, an unknown name may be the rest of that password.
+            let followsPassword = values[.password] != nil || values[.sentinelPassword] != nil
+            let label = followsPassword ? "#\(number)" : name.description
             if let option = known.first(where: name.matches) {
-                let value = try NodeAddress.percentDecoded(rawValue, url: url)
+                let value = try NodeAddress.percentDecoded(rawValue)
                 guard !value.isEmpty || option == .password else { throw error("the option \(name) has no value") }
                 values[option] = try self.value(of: option, or: value)
             } else if rawValue.contains("="), rawValue.contains(where: ";?".contains) {
                 throw error("separate options by &")
             } else if let intended = known.map(\.name).first(where: name.isNearMiss) {
-                throw error("unknown option '\(name)'; did you mean '\(intended)'?")
+                throw error("unknown option '\(label)'; did you mean '\(intended)'?")
             } else if name.mayMatter(withValue: rawValue) {
                 throw error(
-                    "the option '\(name)' is not supported for \(store.name), and may concern security or the choice of "
+                    "the option '\(label)' is not supported for \(store.name), and may concern security or the choice of "
                         + "the server; `redlock help urls` lists the supported ones")
             } else {
-                ignored.append(name.description)
+                ignored.append(label)
             }
         }
     }
@@ -61,5 +62,5 @@ struct URLOptions {
         return meaning
     }
 
-    func error(_ message: String) -> NodeAddress.ParseError { NodeAddress.error(url, problem: message) }
+    func error(_ message: String) -> NodeAddress.ParseError { NodeAddress.error(message) }
 }

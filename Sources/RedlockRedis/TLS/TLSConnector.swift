@@ -107,7 +107,7 @@ extension NodeLists {
                 try connector?.readFiles()
                 _ = try connector?.connect()
             } catch {
-                throw NodeAddress.ParseError(description: "TLS of the node \(address): \(error)")
+                throw NodeAddress.ParseError(description: "TLS for \(address): \(error)")
             }
             return address
         }

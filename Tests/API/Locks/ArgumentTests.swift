@@ -117,7 +117,7 @@ struct NodeArgumentTests {
     func invalidURL(node: String) throws {
         let error = try refusal([absentNodes(1)[0], node])
         #expect(error.code == .invalidArgument)
-        #expect(error.message.contains("'\(node)'"))
+        #expect(error.message.hasPrefix("node 2: "))
     }
 
     @Test("Nodes are named by their endpoints, without credentials")

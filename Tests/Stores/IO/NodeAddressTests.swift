@@ -77,63 +77,63 @@ struct NodeAddressTests {
         #expect(try NodeAddress(url).description == description)
     }
 
-    /// An invalid URL, the value that the error must quote, and the rule that it must name.
+    /// An invalid URL, and the rule that the error must name.
     @Test(
         "An invalid URL is refused with the rule that it breaks",
         arguments: [
-            ("", "'' is not a node URL", "redis://host[:port]"),
-            ("localhost", "'localhost'", "redis://host[:port] or unix:///path"),
-            ("localhost:6379", "'localhost:6379'", "redis://host[:port]"),
-            ("redis:/localhost", "'redis:/localhost'", "redis://host[:port]"),
-            ("http://localhost", "'http://localhost'", "unknown scheme"),
+            ("", "redis://host[:port]"),
+            ("localhost", "redis://host[:port] or unix:///path"),
+            ("localhost:6379", "redis://host[:port]"),
+            ("redis:/localhost", "redis://host[:port]"),
+            ("http://localhost", "unknown scheme"),
             (
-                "://localhost", "'://localhost'",
+                "://localhost",
                 "redis://, rediss://, redis+sentinel://, redis+cluster://, unix://, postgres://, mysql:// or etcd://"
             ),
-            ("redis://", "'redis://'", "the host is missing"),
-            ("redis://:7001", "'redis://:7001'", "the host is missing"),
-            ("redis:///1", "'redis:///1'", "the host is missing"),
-            ("redis://[]", "'redis://[]'", "the host is missing"),
-            ("redis://h:", "'redis://h:'", "1 to 65535"),
-            ("redis://h:0", "'redis://h:0'", "1 to 65535"),
-            ("redis://h:65536", "'redis://h:65536'", "1 to 65535"),
-            ("redis://h:+1", "'redis://h:+1'", "1 to 65535"),
-            ("redis://h:-1", "'redis://h:-1'", "1 to 65535"),
-            ("redis://h:seven", "'redis://h:…'", "1 to 65535"),
-            ("redis://[::1]:x", "'redis://[::1]:…'", "1 to 65535"),
-            ("redis://[::1]7001", "'redis://[::1]7001'", "only :port may follow ]"),
-            ("redis://[::1", "'redis://[::1'", "closing ]"),
-            ("redis://::1", "'redis://::1'", "brackets"),
-            ("redis://h 1", "'redis://h 1'", "no spaces"),
-            ("redis://|", "'redis://|'", "'|'"),
-            ("redis://h\n", #"'redis://h\n'"#, "no spaces or control characters"),
-            ("redis://h\u{202e}", #"'redis://h\u{202e}'"#, "no spaces or control characters"),
-            ("redis://:p#w", "'redis://:…'", "write # as %23"),
-            ("redis://:p/w", "'redis://:…'", "/ as %2F"),
-            ("redis://:p@w/x", "'redis://…@w/…'", "/ as %2F"),
-            ("redis://:p@w:x@", "'redis://…@'", "@ as %40"),
-            ("redis://:5%@h", "'redis://…@h'", "write a literal % as %25"),
-            ("redis://:5%ff@h", "'redis://…@h'", "write a literal % as %25"),
-            ("unix://:p@/run/a@b", "'unix://…@b'", "write @ as %40"),
-            ("unix:///s\u{1b}?x", #"'unix:///s\u{1b}?…'"#, "NAME=VALUE"),
-            ("redis://h/one", "the database 'one'", "0 to 65535"),
-            ("redis://h/-1", "the database '-1'", "0 to 65535"),
-            ("redis://h/+1", "the database '+1'", "0 to 65535"),
-            ("redis://h/65536", "the database '65536'", "0 to 65535"),
-            ("redis://h/1/", "the database '1/'", "0 to 65535"),
-            ("redis://h#1", "'redis://h#1'", "#"),
-            ("unix://run/redis.sock", "'unix://run/redis.sock'", "absolute"),
-            ("unix://", "'unix://'", "absolute"),
-            ("unix:///s?db=x", "the database 'x'", "0 to 65535"),
-            ("unix:///s%zz", "'unix:///s%zz'", "two hexadecimal digits"),
-            ("unix:///s%f", "'unix:///s%f'", "two hexadecimal digits"),
-            ("unix:///s%ff", "'unix:///s%ff'", "not valid UTF-8"),
-            ("unix:///s%00", "'unix:///s%00'", "%00"),
-            ("unix:///" + String(repeating: "x", count: 107), "xxx'", "at most 107 bytes"),
+            ("redis://", "the host is missing"),
+            ("redis://:7001", "the host is missing"),
+            ("redis:///1", "the host is missing"),
+            ("redis://[]", "the host is missing"),
+            ("redis://h:", "1 to 65535"),
+            ("redis://h:0", "1 to 65535"),
+            ("redis://h:65536", "1 to 65535"),
+            ("redis://h:+1", "1 to 65535"),
+            ("redis://h:-1", "1 to 65535"),
+            ("redis://h:seven", "1 to 65535"),
+            ("redis://[::1]:x", "1 to 65535"),
+            ("redis://[::1]7001", "only :port may follow ]"),
+            ("redis://[::1", "closing ]"),
+            ("redis://::1", "brackets"),
+            ("redis://h 1", "no spaces"),
+            ("redis://|", "'|'"),
+            ("redis://h\n", "no spaces or control characters"),
+            ("redis://h\u{202e}", "no spaces or control characters"),
+            ("redis://:p#w", "write # as %23"),
+            ("redis://:p/w", "/ as %2F"),
+            ("redis://:p@w/x", "/ as %2F"),
+            ("redis://:p@w:x@", "@ as %40"),
+            ("redis://:5%@h", "write a literal % as %25"),
+            ("redis://:5%ff@h", "write a literal % as %25"),
+            ("unix://:p@/run/a@b", "write @ as %40"),
+            ("unix:///s\u{1b}?x", "NAME=VALUE"),
+            ("redis://h/one", "0 to 65535"),
+            ("redis://h/-1", "0 to 65535"),
+            ("redis://h/+1", "0 to 65535"),
+            ("redis://h/65536", "0 to 65535"),
+            ("redis://h/1/", "0 to 65535"),
+            ("unix:///a redis://:p@b", "second URL"), ("unix:///s&password=p", "NAME=VALUE"),
+            ("redis://h#1", "#"),
+            ("unix://run/redis.sock", "absolute"),
+            ("unix://", "absolute"),
+            ("unix:///s?db=x", "0 to 65535"),
+            ("unix:///s%zz", "two hexadecimal digits"),
+            ("unix:///s%f", "two hexadecimal digits"),
+            ("unix:///s%ff", "not valid UTF-8"),
+            ("unix:///s%00", "%00"),
+            ("unix:///" + String(repeating: "x", count: 107), "at most 107 bytes"),
         ])
-    func invalidURLs(url: String, value: String, rule: String) throws {
+    func invalidURLs(url: String, rule: String) throws {
         let error = try #require(throws: NodeAddress.ParseError.self) { try NodeAddress(url) }
-        #expect(error.description.contains(value))
         #expect(error.description.contains(rule))
     }
 
@@ -157,16 +157,9 @@ struct NodeAddressTests {
             for beginning in beginnings {
                 for end in ends {
                     let url = beginning + password + end
-                    var texts = [NodeAddress.withoutSecrets(url)]
                     do throws(NodeAddress.ParseError) { _ = try NodeAddress(url) } catch {
-                        texts.append(error.description)
-                    }
-                    for text in texts {
-                        // The text after the last @ is shown as a host, though it may be the end of a password that
-                        // contains an @.
-                        let isHost = password.contains("@") && !end.contains("@")
-                        #expect(!text.contains("hunter"), "\(url): \(text)")
-                        #expect(isHost || !text.contains("secret"), "\(url): \(text)")
+                        let text = error.description
+                        #expect(!text.contains("hunter") && !text.contains("secret"), "\(url): \(text)")
                         #expect(text.printable == text)
                     }
                 }
@@ -191,7 +184,7 @@ struct NodeAddressTests {
             "unix://me:hunter2@/s?db=x", "unix://hunter2@/s", "unix://me:hunter2%@/s", "unix://me:hunter2@/s%00",
             "unix://me:hunter2@", "unix:///s?passwd=hunter2", "unix:///s?db=0&passwd=hunter2",
             "unix://me@/s?passwd=hunter2", "redis://host?passwd=hunter2", "redis://host/0?db=1&hunter2",
-            "http://host?passwd=hunter2", "host?passwd=hunter2",
+            "http://host?passwd=hunter2", "host?passwd=hunter2", "hunter2", "redis://host?password=a&hunter2-key=b",
         ])
     func passwords(url: String) throws {
         let error = try #require(throws: NodeAddress.ParseError.self) { try NodeAddress(url) }
