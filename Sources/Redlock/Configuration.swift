@@ -128,9 +128,10 @@ extension Redlock {
         /// different settings exclude each other.
         public var holder = Holder.process
 
-        /// How nodes with `rediss://` URLs are reached by TLS. Options in a URL come before these.
+        /// The TLS files for all nodes, of every store. Setting one turns TLS on: a Unix socket, or a URL that turns TLS off, is then
+        /// an error. A URL may name its own files instead.
         ///
-        /// The package trait `TLS` must be on. Default: the authorities of the system, no client certificate.
+        /// Redis needs the package trait `TLS`. Default: the authorities of the system, no client certificate.
         public var tls = TLS()
 
         /// Returns the credentials for a node, if they change while the process runs: tokens of a cloud, passwords from a vault.

@@ -18,15 +18,16 @@ enum NodeOptions {
             "REDLOCK_KEY_PREFIX"),
         Option("partitions", value: .text("COUNT"), help: "hash slots to use on a cluster (1)").orVariable(
             "REDLOCK_PARTITIONS"),
-        Option("tls-ca", value: .input("FILE"), help: "CA certificates (the system's)").orVariable("REDLOCK_TLS_CA"),
-        Option("tls-cert", value: .input("FILE"), help: "client certificate").orVariable("REDLOCK_TLS_CERT"),
+        Option("tls-ca", value: .input("FILE"), help: "use TLS, and trust these CAs").orVariable("REDLOCK_TLS_CA"),
+        Option("tls-cert", value: .input("FILE"), help: "use TLS with this client certificate").orVariable(
+            "REDLOCK_TLS_CERT"),
         Option("tls-key", value: .input("FILE"), help: "its key, without a passphrase").orVariable("REDLOCK_TLS_KEY"),
         .missing("nodes", replacement: "write --node URL for each node, or set REDLOCK_NODES"),
         .missing("nodes-file", replacement: "write REDLOCK_NODES=URL,URL into a file, and name that by --config"),
     ].under(heading)
     static let heading = "Settings that all clients share"
 
-    /// The settings for nodes whose URLs have none of their own.
+    /// The TLS files for all nodes.
     static func tls(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration.TLS {
         var tls = Redlock.Configuration.TLS()
         tls.authorities = arguments.value("tls-ca")

@@ -27,18 +27,4 @@ package struct TLSSettings: Hashable, Sendable {
     /// What to say if it does not.
     package static let missing =
         "this build has no TLS; " + InstallAdvice.enableTLS
-
-    /// Returns these settings, with the other settings where a value is missing here.
-    package func filled(from others: TLSSettings) -> TLSSettings {
-        var filled = self
-        filled.authorities = authorities ?? others.authorities
-        // A certificate and its key belong together.
-        if certificate == nil, key == nil {
-            filled.certificate = others.certificate
-            filled.key = others.key
-        }
-        filled.serverName = serverName ?? others.serverName
-        filled.acceptsAnyCertificate = acceptsAnyCertificate || others.acceptsAnyCertificate
-        return filled
-    }
 }

@@ -93,8 +93,8 @@ struct TLSCommandTests {
         let scene = try await TLSScene.start(days: -1)
         let port = scene.port
         let options = ["--tls-ca", scene.certificates.authority]
-        func report(_ url: String) async throws -> DoctorTests.Report { try await DoctorTests().report([url], options) }
-        let expired = try await report("rediss://127.0.0.1:\(port)")
+        func report(_ url: String) async throws -> DoctorTests.Report { try await DoctorTests().report([url]) }
+        let expired = try await DoctorTests().report(["redis://127.0.0.1:\(port)"], options)
         #expect(expired.codes == ["tlsExpired", "noQuorum"])
         let accepted = try await report("rediss://127.0.0.1:\(port)?accept-any-certificate=unsafe")
         #expect(accepted.codes == ["tlsExpired"])

@@ -19,7 +19,7 @@ package final class Examination: Sendable {
     private let makeLinks: LinkMaker
 
     /// - Parameters:
-    ///   - tls: Settings for `rediss://` nodes, where their URLs have none.
+    ///   - tls: The TLS files for all nodes.
     ///   - key: A key that no client uses, for the trials of the permissions.
     ///   - makeLinks: Makes the links to nodes of other stores than Redis.
     ///   - timeout: How long each node may take for all of its answers. All nodes are asked at the same time.

@@ -15,7 +15,8 @@ extension NodeAddress {
     /// Advice on escaping, added to errors that an unescaped character in a password may have caused.
     static let escapingAdvice = "in a password, write # as %23, ? as %3F, / as %2F, @ as %40, % as %25"
 
-    package init(_ url: String) throws(ParseError) {
+    /// - Parameter shared: The TLS files for all nodes. They count as options of the URL, unless it names its own.
+    package init(_ url: String, tls shared: TLSSettings = TLSSettings()) throws(ParseError) {
         let parts = try URLParts(url)
         let store = parts.scheme.store
         guard store.isBuilt else { throw Self.error(store.missing) }
@@ -32,7 +33,7 @@ extension NodeAddress {
         try readPath(of: parts, options: options)
         try readCredentials(of: parts, options: options)
         libpqOptions = options.forLibpq
-        try readTLS(of: parts, options: options)
+        try readTLS(of: parts, options: options, shared: shared)
         ignoredOptions = options.ignored
     }
 

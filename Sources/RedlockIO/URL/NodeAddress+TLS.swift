@@ -1,5 +1,5 @@
-// What a URL says about TLS. Any option that needs TLS turns it on. The certificate is verified unless the URL says otherwise.
-// Options that contradict each other are refused.
+// The only place that decides whether a node uses TLS. The TLS files for all nodes are merged with the URL's options first. Any
+// option that needs TLS turns it on. The certificate is verified unless the URL says otherwise. Contradictions are refused.
 
 /// The modes of libpq.
 private enum TLSMode: String {
@@ -27,6 +27,27 @@ extension URLOptions {
         "none": false, "cert_none": false, "accept_invalid_certs": false, "false": false,
     ]
 
+    /// The shared settings, overridden by those of the URL.
+    fileprivate func tlsSettings(over shared: TLSSettings) throws(NodeAddress.ParseError) -> TLSSettings {
+        var settings = shared
+        settings.authorities = self[.authorities] ?? shared.authorities
+        settings.serverName = self[.serverName]
+        // A certificate and its key belong together.
+        if self[.certificate] != nil || self[.key] != nil {
+            settings.certificate = self[.certificate]
+            settings.key = self[.key]
+        }
+        guard (settings.certificate == nil) == (settings.key == nil) else {
+            throw error("give both options cert and key, or neither")
+        }
+        // The SQL libraries take an empty path for none, and errors print paths.
+        let paths = [settings.authorities, settings.certificate, settings.key].compactMap { $0 }
+        guard paths.allSatisfy({ !$0.isEmpty && !$0.contains("://") }) else {
+            throw error("the name of a TLS file is empty or a URL; give the path of a PEM file")
+        }
+        return settings
+    }
+
     /// What each option says about verifying the certificate.
     fileprivate func verificationWishes() throws(NodeAddress.ParseError) -> [Bool] {
         try [
@@ -40,15 +61,10 @@ extension URLOptions {
 }
 
 extension NodeAddress {
-    mutating func readTLS(of parts: URLParts, options: URLOptions) throws(ParseError) {
-        var settings = TLSSettings()
-        settings.authorities = options[.authorities]
-        settings.certificate = options[.certificate]
-        settings.key = options[.key]
-        settings.serverName = options[.serverName]
-        guard (settings.certificate == nil) == (settings.key == nil) else {
-            throw options.error("give both options cert and key, or neither")
-        }
+    private static let sharedFilesAdvice = "If only some nodes use TLS, name the TLS files in their URLs"
+
+    mutating func readTLS(of parts: URLParts, options: URLOptions, shared: TLSSettings) throws(ParseError) {
+        var settings = try options.tlsSettings(over: shared)
         let sslMode = try options.choice(.tlsMode, among: TLSMode.byName)
         let modes = [sslMode, try options.choice(.tls, among: TLSMode.byName)].compactMap { $0 }
         let verifiesName = try options.verifiesName()
@@ -72,18 +88,23 @@ extension NodeAddress {
         }
         guard modes.allSatisfy(\.requiresTLS) else {
             throw options.error(
-                "the URL turns TLS both on and off; remove ssl or sslmode, or make it require or stricter")
+                "TLS is turned both on and off; remove ssl or sslmode from the URL, or make it require or stricter. "
+                    + Self.sharedFilesAdvice)
+        }
+        guard parts.scheme.layout != .socket else {
+            throw options.error("a Unix socket cannot use TLS; write rediss://host. " + Self.sharedFilesAdvice)
         }
         guard store != .redis || TLSSettings.isSupported else { throw options.error(TLSSettings.missing) }
 
         // For the SQL stores, `require` verifies only if there is something to verify by.
         let mayIgnoreName = modes.first == .require && settings.serverName == nil && wishes.isEmpty
-        let onlyEncrypts = mayIgnoreName && settings.authorities == nil && URLOption.tlsMode.stores.contains(store)
+        let onlyEncrypts = mayIgnoreName && URLOption.tlsMode.stores.contains(store)
+        if settings.authorities != nil { wishes.append(true) }
         let verifies = wishes.first ?? !onlyEncrypts
         guard (wishes + [verifiesName ?? verifies]).allSatisfy({ $0 == verifies }) else {
             throw options.error(
                 "the options disagree on verifying the certificate. Remove those that turn checks off, or keep only "
-                    + "accept-any-certificate=unsafe")
+                    + "accept-any-certificate=unsafe, without a CA file")
         }
         settings.acceptsAnyCertificate = !verifies
         tls = settings

@@ -24,8 +24,8 @@ struct URLOptions {
                 let value = try NodeAddress.percentDecoded(rawValue)
                 guard !value.isEmpty || option == .password else { throw error("the option \(name) has no value") }
                 values[option] = try self.value(of: option, or: value)
-            } else if rawValue.contains("="), rawValue.contains(where: ";?".contains) {
-                throw error("separate options by &")
+            } else if rawValue.contains("="), rawValue.contains(where: ";?, ".contains) {
+                throw error("separate options by &, and write = in a value as %3D")
             } else if let intended = known.map(\.name).first(where: name.isNearMiss) {
                 throw error("unknown option '\(label)'; did you mean '\(intended)'?")
             } else if name.mayMatter(withValue: rawValue) {

@@ -94,14 +94,13 @@ final class TLSConnector {
 extension NodeLists {
     /// Parses the URLs of a lock's nodes.
     ///
-    /// - Parameter tls: Settings for `rediss://` nodes, where their URLs have none. Their files must be readable.
+    /// - Parameter tls: The TLS files for all nodes. They must be readable.
     package init(
         _ urls: [String], replacing old: [String]? = nil, tls: TLSSettings = TLSSettings()
     ) throws(NodeAddress.ParseError) {
         try self.init(urls, replacing: old) { url throws(NodeAddress.ParseError) in
-            var address = try NodeAddress(url)
+            var address = try NodeAddress(url, tls: tls)
             try address.readPassword()
-            address.tls = address.tls?.filled(from: tls)
             do throws(TLSFailure) {
                 let connector = TLSConnector(for: address)
                 try connector?.readFiles()

@@ -1,5 +1,6 @@
 #if PostgreSQL || MySQL || Etcd
 import Redlock
+import RedlockHost
 import RedlockServers
 import RedlockTestSupport
 import Testing
@@ -45,6 +46,8 @@ struct StoreSecurityTests {
                 "ssl_check_hostname=true", "channel_binding=require", "gssencmode=require", "require_auth=gss",
                 "sslnegotiation=direct", "sslcrl=\(stranger)", "ssl_min_protocol_version=TLSv1.3",
             ])
+        let outcome = try await CLI.run(["status", "--tls-ca", authority, "r"], on: [server.url])
+        #expect(![.exited(0), .exited(1)].contains(outcome.status), "\(outcome.lines)")
         withExtendedLifetime(server) {}
     }
 
@@ -54,6 +57,10 @@ struct StoreSecurityTests {
     func verification(on store: OtherStore) async throws {
         let server = try await store.start(certificate: pair.certificate, key: pair.key)
         let trusted = "ca=\(authority)"
+        for file in [authority, stranger] {
+            let outcome = try await CLI.run(["run", "-n", "--tls-ca", file, "job", "--", "true"], on: [server.url])
+            #expect((outcome.status == .exited(0)) == (file == authority), "\(outcome.lines)")
+        }
         try await expect(
             server.url, accepts: [trusted, "accept-any-certificate=unsafe", "ssl=true&ssl_cert_reqs=none"],
             refuses: [

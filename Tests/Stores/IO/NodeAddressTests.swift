@@ -230,17 +230,5 @@ extension NodeAddressTests {
         let error = try #require(throws: NodeAddress.ParseError.self) { try NodeAddress(url) }
         #expect(error.description.contains(rule), "\(error)")
     }
-
-    @Test("TLS options in a URL override the global settings, with certificate and key as a pair")
-    func precedence() {
-        let all = Self.settings {
-            ($0.authorities, $0.serverName, $0.certificate, $0.key) = ("a", "n", "c", "k")
-        }
-        #expect(TLSSettings().filled(from: all) == all)
-        let own = Self.settings { ($0.authorities, $0.certificate, $0.key) = ("A", "C", "K") }
-        #expect(
-            own.filled(from: all)
-                == Self.settings { ($0.authorities, $0.serverName, $0.certificate, $0.key) = ("A", "n", "C", "K") })
-    }
 }
 #endif

@@ -18,11 +18,11 @@ struct URLSecurityTests {
     ]
 
     /// Parses the URL. If this build lacks the store, it parses only the TLS options.
-    private func parse(_ url: String) throws -> NodeAddress {
+    private func parse(_ url: String, shared: TLSSettings = TLSSettings()) throws -> NodeAddress {
         let parts = try URLParts(url)
-        if parts.scheme.store.isBuilt { return try NodeAddress(url) }
+        if parts.scheme.store.isBuilt { return try NodeAddress(url, tls: shared) }
         var address = NodeAddress(endpoint: .tcp(host: "h", port: 1), store: parts.scheme.store)
-        try address.readTLS(of: parts, options: URLOptions(parts))
+        try address.readTLS(of: parts, options: URLOptions(parts), shared: shared)
         return address
     }
 
@@ -64,6 +64,30 @@ struct URLSecurityTests {
         for url in Self.redisURLs + Self.otherURLs { try expectTLS(for: "\(url)?\(options)", verifies: false) }
     }
 
+    @Test(
+        "The TLS files for all nodes mean the same as in each URL",
+        arguments: ["", "ssl=false", "sslmode=prefer", "sslmode=require", "accept-any-certificate=unsafe"])
+    func sharedFiles(options: String) {
+        var authority = TLSSettings()
+        authority.authorities = "a"
+        var client = TLSSettings()
+        client.certificate = "c"
+        client.key = "k"
+        for url in (Self.redisURLs + Self.otherURLs + ["unix:///s"]).map({ "\($0)?\(options)" }) {
+            #expect((try? parse(url, shared: authority)) == (try? parse(url + "&ca=a")), "\(url)")
+            #expect((try? parse(url, shared: client)) == (try? parse(url + "&cert=c&key=k")), "\(url)")
+            let own = url + "&ca=A&cert=C&key=K"
+            for shared in [authority, client] { #expect((try? parse(own, shared: shared)) == (try? parse(own))) }
+        }
+    }
+
+    @Test("A TLS file must be a path", arguments: ["", "redis://:secret@h"])
+    func invalidFile(path: String) {
+        var shared = TLSSettings()
+        shared.authorities = path
+        #expect(throws: NodeAddress.ParseError.self) { try parse("mysql://h/d", shared: shared) }
+    }
+
     @Test("TLS is off unless the URL asks for it", arguments: ["", "ssl=false", "tls=0", "ssl_cert_reqs=none"])
     func off(options: String) throws {
         for url in Self.redisURLs + ["etcd://h"] { #expect(try parse("\(url)?\(options)").tls == nil, "\(url)") }
@@ -80,6 +104,8 @@ struct URLSecurityTests {
         "Contradictory, incomplete and unsupported security options are refused",
         arguments: [
             ("rediss://h?ssl=false", "on and off"), ("redis://h?ssl=preferred", "cannot negotiate"),
+            ("unix:///s?ssl=true", "Unix socket"), ("rediss+unix:///s", "Unix socket"),
+            ("etcd://h?ca=a&accept-any-certificate=unsafe", "disagree"), ("redis://h?timeout=1,ssl=true", "by &"),
             ("mysql://h/d?ssl=true&sslmode=disabled", "on and off"),
             ("redis://h?ssl=true&tls=false", "twice"), ("redis://h?cert=c", "both options"),
             ("redis://h?key=k", "both options"), ("redis://h?ca=", "no value"),
