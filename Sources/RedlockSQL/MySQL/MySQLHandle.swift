@@ -10,6 +10,15 @@ internal import RedlockPlatform
     /// When the name lookup had ended, on the `BootClock`.
     private(set) var resolvedAt: Int64?
     private var hasTimedOut = false
+    private var lacksTLS = false
+
+    private static let noTLS = DialFailure("the server does not offer TLS", kind: .denied)
+
+    /// Without a CA file, version 3.4 of the library sends the hash of the password to a server with a self-signed certificate.
+    private static let systemAuthorities =
+        environmentVariable("SSL_CERT_FILE")
+        ?? ["/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem"].first { unsafe access($0, R_OK) == 0 }
+        ?? "/etc/ssl/certs/ca-certificates.crt"
 
     /// Whether the library is ready. It makes the process ignore SIGPIPE.
     private static let isReady = libmariadb.mysql_server_init(0, nil, nil) == 0
@@ -30,15 +39,14 @@ internal import RedlockPlatform
         let handle = unsafe MySQLHandle(pointer)
         handle.setOptions(for: address, name: name, blocks: blocks)
         guard handle.open(host: host, port: port, as: address) else {
+            guard !handle.lacksTLS else { throw noTLS }
             // The library says only that it could not connect.
             let isRefused =
                 !handle.hasTimedOut && [2_002, 2_003].contains(handle.message.code)
                 && SocketAddress.isRefused(host: host, port: port)
             throw isRefused ? DialFailure("Connection refused", kind: .refused) : handle.message.outage
         }
-        guard unsafe address.tls == nil || libmariadb.mysql_get_ssl_cipher(pointer) != nil else {
-            throw DialFailure("the server does not offer TLS", kind: .denied)
-        }
+        guard unsafe address.tls == nil || libmariadb.mysql_get_ssl_cipher(pointer) != nil else { throw noTLS }
         KeepAlive.enable(on: unsafe libmariadb.mysql_get_socket(pointer))
         return handle
     }
@@ -53,10 +61,35 @@ internal import RedlockPlatform
                 &result, pointer, text(0), text(1), text(2), text(3), UInt32(port), nil, UInt(CLIENT_MULTI_STATEMENTS))
             resolvedAt = BootClock.nanoseconds
             while awaited != 0 {
-                awaited = unsafe libmariadb.mysql_real_connect_cont(&result, pointer, wait(for: awaited))
+                let event = wait(for: awaited)
+                if event & MYSQL_WAIT_WRITE != 0, address.tls?.acceptsAnyCertificate == true {
+                    hangUpUnlessTLSIsOffered()
+                }
+                awaited = unsafe libmariadb.mysql_real_connect_cont(&result, pointer, event)
             }
             return unsafe result != nil
         }
+    }
+
+    /// Unless it verifies certificates, the library signs in to a server without TLS in clear text. So inspect the greeting before it does.
+    private func hangUpUnlessTLSIsOffered() {
+        var entry = pollfd(fd: unsafe libmariadb.mysql_get_socket(pointer), events: Int16(POLLIN), revents: 0)
+        _ = unsafe poll(&entry, 1, Int32(SQLTable.timeoutSeconds) * 1_000)
+        // Reading would clear the error of a failed connect, which the library reports.
+        guard entry.revents & Int16(POLLERR) == 0 else { return }
+        var bytes = [UInt8](repeating: 0, count: 512)
+        let count = unsafe recv(entry.fd, &bytes, bytes.count, Int32(MSG_PEEK | MSG_DONTWAIT))
+        let offersTLS = Self.offersTLS(greeting: bytes.prefix(max(count, 0)))
+        lacksTLS = offersTLS == false
+        // The library can still read an error that came instead of a greeting.
+        if offersTLS != true { shutdown(entry.fd, Int32(SHUT_RDWR)) }
+    }
+
+    /// Nil if the bytes are no greeting.
+    private static func offersTLS(greeting: ArraySlice<UInt8>) -> Bool? {
+        // After the header: the versions of protocol and server, a zero, 13 bytes about the session, and the capabilities, low byte first.
+        let highByte = greeting.dropFirst(4).drop { $0 != 0 }.dropFirst(15).first
+        return highByte.map { Int32($0) << 8 & CLIENT_SSL != 0 }
     }
 
     /// Waits for what the library needs, and returns what has happened. Only the TCP connect has to wait until it can write.
@@ -86,7 +119,9 @@ internal import RedlockPlatform
         set(MYSQL_OPT_SSL_ENFORCE, (address.tls != nil || address.prefersTLS ? 1 : 0) as Int8)
         set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, (address.tls?.acceptsAnyCertificate == false ? 1 : 0) as Int8)
         guard let tls = address.tls else { return }
-        if let file = tls.authorities { _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_SSL_CA, file) }
+        if !tls.acceptsAnyCertificate {
+            _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_SSL_CA, tls.authorities ?? Self.systemAuthorities)
+        }
         if let file = tls.certificate { _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_SSL_CERT, file) }
         if let file = tls.key { _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_SSL_KEY, file) }
     }

@@ -78,6 +78,18 @@ struct StoreSecurityTests {
         withExtendedLifetime(server) {}
     }
 
+    #if MySQL
+    @Test("A MariaDB server without TLS gets no password to check", arguments: ["sslmode=require", "ssl=true"])
+    func noSignIn(options: String) async throws {
+        let server = try await SQLStore.mariaDB.start()
+        let location = try #require(server.url.split(separator: "@").last)
+        let outcome = try await CLI.run(["status", "r"], on: ["mysql://client:wrong@\(location)?\(options)"])
+        let text = outcome.lines.joined()
+        #expect(text.contains("TLS") && !text.contains("Access denied"), "\(text)")
+        withExtendedLifetime(server) {}
+    }
+    #endif
+
     #if PostgreSQL || MySQL
     @Test("A mode that prefers TLS uses it if the server offers it", arguments: SQLStore.allCases)
     func preferred(on store: SQLStore) async throws {
