@@ -72,7 +72,8 @@ let command: [Target] = [
     // Child processes and folders.
     .target(name: "RedlockHost", dependencies: ["CRedlockProcess", "RedlockPlatform"]),
     // Arguments, help, completion and the console.
-    .target(name: "RedlockCommandSupport", dependencies: ["CRedlockProcess", "RedlockJSON", "RedlockPlatform"]),
+    .target(
+        name: "RedlockCommandSupport", dependencies: ["CRedlockProcess", "RedlockIO", "RedlockJSON", "RedlockPlatform"]),
     .target(
         name: "RedlockCLI",
         dependencies: base + [

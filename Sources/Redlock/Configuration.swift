@@ -235,6 +235,7 @@ extension Redlock.Configuration {
             throw RedlockError(.invalidArgument, "maximumHold is \(maximumHold); it must be at least 10 ms, or nil")
         }
         try holder.check()
+        try refuseURL(keyPrefixBytes, as: "keyPrefix")
         try checkPartitions()
         guard keyPrefixBytes.count < Limits.resourceBytes else {
             throw RedlockError(
@@ -245,7 +246,7 @@ extension Redlock.Configuration {
 
     /// The Redis key of a resource: prefix and name.
     ///
-    /// - Throws: ``RedlockError`` with the code `invalidArgument` if the name is empty, the key is too long, or it is not one
+    /// - Throws: ``RedlockError`` with the code `invalidArgument` if the name is empty or a node's URL, the key is too long, or it is not one
     ///   resource.
     package func key(of resource: Resource) throws(RedlockError) -> [UInt8] {
         guard !resource.isSeveral else {
@@ -261,6 +262,7 @@ extension Redlock.Configuration {
             throw RedlockError(
                 .invalidArgument, "\(resource) is the key of the nodes' own record; use another name")
         }
+        try refuseURL(resource.bytes, as: "the resource name")
         // Avoid a copy if there is no prefix.
         let key = keyPrefixBytes.isEmpty ? resource.bytes : keyPrefixBytes + resource.bytes
         guard key.count <= Limits.resourceBytes else {
@@ -286,6 +288,12 @@ extension Redlock.Configuration {
                 .invalidArgument, "\(name) is \(value); it must be from \(range.lowerBound) to \(range.upperBound)")
         }
     }
+}
+
+/// Names are stored on the nodes and printed, so a misplaced URL would publish its password.
+func refuseURL(_ name: [UInt8], as role: String) throws(RedlockError) {
+    guard let scheme = name.nodeScheme else { return }
+    throw RedlockError(.invalidArgument, "\(role) is a node's URL; choose a name that does not begin with \(scheme)://")
 }
 
 // MARK: - Units

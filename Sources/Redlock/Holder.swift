@@ -20,6 +20,7 @@ extension Redlock.Configuration {
         package var identity: ClientIdentity { isNamed ? .process(adding: text) : .anonymous }
 
         func check() throws(RedlockError) {
+            try refuseURL(Array(text.utf8), as: "the text of holder")
             guard text.utf8.count <= Limits.holderBytes, text.utf8.allSatisfy({ (0x20...0x7e).contains($0) }) else {
                 throw RedlockError(
                     .invalidArgument,

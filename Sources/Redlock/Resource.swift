@@ -1,9 +1,10 @@
 internal import RedlockCore
+internal import RedlockIO
 internal import RedlockPlatform
 
 extension Redlock {
     /// The name of a locked resource: 1 to 1,024 bytes including the prefix. All byte values are allowed. Or 2 to 32 resources that are
-    /// locked together.
+    /// locked together. A name must not begin like a node's URL, such as `redis://`.
     ///
     /// The name is the Redis key, unchanged. So a lock excludes clients of other libraries that use the same key. Write a
     /// resource as a literal, `"invoice:\(id)"`, or create it from a string or from bytes. The functions that lock also take a
@@ -92,8 +93,10 @@ extension Redlock.Resource: ExpressibleByArrayLiteral {
 
 extension Redlock.Resource: CustomStringConvertible {
     /// The name for display: bytes that are not printable ASCII or UTF-8 are shown as `\xNN`. Several names have commas between
-    /// them.
-    public var description: String { names.map(\.printable).joined(separator: ", ") }
+    /// them. Of a node's URL, only the scheme is shown.
+    public var description: String {
+        names.map { name in name.nodeScheme.map { "\($0)://…" } ?? name.printable }.joined(separator: ", ")
+    }
 }
 
 extension Redlock.Configuration {

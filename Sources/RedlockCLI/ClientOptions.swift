@@ -46,7 +46,7 @@ enum ClientOptions {
         guard word != "off" else { return .off }
         guard let length = try? arguments.time("quarantine", Redlock.Configuration.quarantineLimits) else {
             throw UsageError(
-                "\(arguments.source(of: "quarantine")) is '\(word.excerpt())'; it must be off, or a time from 1s to 25h"
+                "\(arguments.source(of: "quarantine")) is '\(word.withoutCredentials)'; it must be off, or a time from 1s to 25h"
             )
         }
         return .fixed(length)

@@ -13,7 +13,8 @@ enum NodeOptions {
         Option("config", value: .input("FILE"), help: "a file with the variables below (\(Arguments.usualFile))")
             .orVariable(
                 "REDLOCK_CONFIG"),
-        Option("node", value: .text("URL"), help: "a node; repeat for each node").orVariable(variable),
+        Option("node", value: .text("URL"), help: "a node; repeat for each node").orVariable(
+            variable, hasPassword: hasPassword),
         Option("key-prefix", value: .bytes("TEXT"), help: "text before RESOURCE in its key").orVariable(
             "REDLOCK_KEY_PREFIX"),
         Option("partitions", value: .text("COUNT"), help: "hash slots to use on a cluster (1)").orVariable(
@@ -91,6 +92,11 @@ enum NodeOptions {
         let host = text.split(separator: "@", omittingEmptySubsequences: false).last!
         let mayHaveComma = text.hasPrefix("unix:") || NodeAddress.hasMembers(text)
         return parts.dropFirst().contains { $0.contains("://") } || !mayHaveComma && host.contains(",")
+    }
+
+    private static func hasPassword(in list: String) -> Bool {
+        guard let nodes = try? split(list) else { return false }
+        return (nodes.urls + (nodes.oldURLs ?? [])).compactMap { try? NodeAddress($0) }.contains(where: \.hasPassword)
     }
 
     private static func split(_ list: String) throws(UsageError) -> Redlock.NodeList {

@@ -174,6 +174,7 @@ struct RunOptions: Sendable {
         }
         let command = Array(words[(resources.count + 1)...])
         guard !command.isEmpty else { throw UsageError("the command is missing after --") }
+        try Arguments.refuseURLs(resources + [command[0]])
         return (Resource(all: resources.map { Resource(bytes: $0) }), command)
     }
 }

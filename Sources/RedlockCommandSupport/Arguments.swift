@@ -1,3 +1,5 @@
+internal import RedlockIO
+
 /// An error in the arguments, with the correct usage.
 package struct UsageError: Error, CustomStringConvertible {
     package let description: String
@@ -48,6 +50,14 @@ package struct Arguments: Sendable {
                 try parseShortOptions(word, words: &words)
             }
         }
+        // In the other order, operands may be the arguments of another program.
+        if order == .mixed { try Self.refuseURLs(operands) }
+    }
+
+    /// Throws if a word is a node's URL. As a name, it would be stored and printed with its password, and the node would be missing.
+    package static func refuseURLs(_ words: [[UInt8]], as role: String = "an argument") throws(UsageError) {
+        guard let scheme = words.compactMap(\.nodeScheme).first else { return }
+        throw UsageError("\(role) is a node's URL (\(scheme)://…); write --node before each URL, or set REDLOCK_NODES")
     }
 
     private static let dash = UInt8(ascii: "-")
@@ -109,6 +119,7 @@ package struct Arguments: Sendable {
         } else {
             throw UsageError("\(spelling) needs a value: \(spelling) \(kind.placeholder)")
         }
+        if !option.takesURL { try Self.refuseURLs([value], as: "the value of \(source(of: option.name))") }
         found.append((option.name, value))
         if case .bytes = kind { return }
         guard let text = String(validating: value, as: UTF8.self) else {
@@ -156,7 +167,7 @@ extension Arguments {
         let path = (bytes("config") ?? config.variable.flatMap(Settings.ofEnvironment)).map {
             String(decoding: $0, as: UTF8.self)
         }
-        let settings = try Settings(file: path ?? Self.usualFile, isNeeded: path != nil)
+        let settings = try Settings(file: path ?? Self.usualFile, isNeeded: path != nil, for: declared)
         if let unknown = settings.names.first(where: { !known.contains($0) }) {
             throw UsageError(
                 "\(unknown) in \((path ?? Self.usualFile).withoutCredentials) is none of \(known.sorted().alternatives)"

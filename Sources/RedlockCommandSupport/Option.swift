@@ -39,6 +39,11 @@ package struct Option: Sendable {
     var isHidden = false
     /// The environment variable that gives the value if the option is missing.
     var variable: String?
+    /// Whether a value of the variable contains a password.
+    var hasPassword: @Sendable (String) -> Bool = { _ in false }
+
+    /// Other options refuse a node's URL.
+    var takesURL: Bool { value?.placeholder == "URL" }
 
     package init(_ name: String, short: Character? = nil, value: Value, help: String) {
         self.init(name, short: short, value: value, help: help, replacement: nil)
@@ -80,9 +85,12 @@ package struct Option: Sendable {
     }
 
     /// The same option, with a default from the ``Settings``.
-    package func orVariable(_ variable: String) -> Option {
+    package func orVariable(_ variable: String, hasPassword: @escaping @Sendable (String) -> Bool = { _ in false })
+        -> Option
+    {
         var option = self
         option.variable = variable
+        option.hasPassword = hasPassword
         return option
     }
 

@@ -9,7 +9,7 @@ struct Settings {
     private var file: [String: [UInt8]] = [:]
 
     /// - Parameter isNeeded: Whether it is an error if the file does not exist.
-    init(file path: String, isNeeded: Bool) throws(UsageError) {
+    init(file path: String, isNeeded: Bool, for options: [Option]) throws(UsageError) {
         let name = path.withoutCredentials
         let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else {
@@ -28,7 +28,10 @@ struct Settings {
         for (index, line) in bytes[..<count].split(separator: 0x0a, omittingEmptySubsequences: false).enumerated() {
             try add(line.drop { $0 <= 0x20 }, position: "line \(index + 1) of \(name)")
         }
-        if status.st_mode & S_IROTH != 0, file.values.contains(where: { $0.contains(UInt8(ascii: "@")) }) {
+        let hasPassword = file.contains { variable, value in
+            options.contains { $0.variable == variable && $0.hasPassword(String(decoding: value, as: UTF8.self)) }
+        }
+        if status.st_mode & S_IROTH != 0, hasPassword {
             Console.complain(
                 "redlock: every user can read the credentials in \(name); give it the group of your jobs, and use chmod 640"
             )

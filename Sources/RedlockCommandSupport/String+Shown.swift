@@ -3,14 +3,13 @@ internal import RedlockPlatform
 extension StringProtocol {
     /// The word as an error shows it: on one line, and without credentials. Any word may be a URL with a password.
     package var withoutCredentials: String {
-        let text = String(self)
-        let bytes = Array(text.utf8)
-        let mark = Array("://".utf8)
-        let start = bytes.indices.first { bytes[$0...].starts(with: mark) }
-        guard let start else { return bytes.contains(UInt8(ascii: "@")) ? "…" : text.excerpt() }
-        let scheme = String(decoding: bytes[..<start], as: UTF8.self)
-        let isScheme = scheme.utf8.allSatisfy { $0 != UInt8(ascii: "@") && $0 != UInt8(ascii: ":") }
-        return isScheme ? scheme.excerpt() + "://…" : "…"
+        // Credentials follow a scheme or an equals sign, or stand before an @.
+        let bytes = Array(utf8)
+        let end = ["://", "="].compactMap { bytes.firstRange(of: $0.utf8)?.upperBound }.min() ?? bytes.count
+        let head = String(decoding: bytes[..<end], as: UTF8.self)
+        let isScheme = head.hasSuffix("://") && !head.utf8.dropLast(3).contains(where: ":@".utf8.contains)
+        guard isScheme || !bytes.contains(UInt8(ascii: "@")) else { return "…" }
+        return head.excerpt() + (end < bytes.count ? "…" : "")
     }
 }
 

@@ -25,6 +25,9 @@ extension NodeAddress {
         return server
     }
 
+    /// Whether it has a password for its servers or for its Sentinels.
+    package var hasPassword: Bool { password != nil || sentinel(endpoint).password != nil }
+
     /// The address of one of its Sentinels.
     package func sentinel(_ member: Endpoint) -> NodeAddress {
         var sentinel = server(member)

@@ -28,6 +28,7 @@ package struct JobRequest: Sendable {
         if let memory, !JobPolicy.timeLimits.contains(memory) {
             throw invalid("the time to remember a run is \(memory); it must be from 1 second to 366 days")
         }
+        try refuseURL(Array(run.name.utf8), as: "the name of the run")
         guard (1...Run.nameBytes).contains(run.name.utf8.count) else {
             throw invalid("the name of the run has \(run.name.utf8.count) bytes; it must have 1 to \(Run.nameBytes)")
         }

@@ -22,7 +22,9 @@ struct URLScheme {
     /// Reads `STORE`, `STORE+SUFFIX`, or a layout of Redis alone, such as `unix`. Returns nil for an unknown scheme.
     init?(_ text: Substring) {
         var words = text.lowercased().trimmingPrefix("jdbc:").split { "+-".contains($0) }
-        guard let first = words.first else { return nil }
+        guard let first = words.first, words.joined().allSatisfy({ $0.isLetter || $0.isNumber || $0 == "_" }) else {
+            return nil
+        }
         if Self.stores[first] != nil { words.removeFirst() }
         store = Self.stores[first, default: .redis]
         requiresTLS = !Self.tlsWords.isDisjoint(with: [first] + words)
@@ -35,4 +37,18 @@ struct URLScheme {
 
     /// Whether several hosts can make one node.
     var hasMembers: Bool { [.sentinels, .cluster].contains(layout) || [.postgreSQL, .etcd].contains(store) }
+}
+
+extension [UInt8] {
+    /// The scheme, if these bytes begin like a node's URL. Such text may contain a password, so it is never used as a name, or printed.
+    package var nodeScheme: String? {
+        // Every request checks its name, so the usual case allocates nothing.
+        guard let slash = firstIndex(of: UInt8(ascii: "/")), slash > 0, self[(slash - 1)...].starts(with: "://".utf8)
+        else { return nil }
+        // A list that was split in the wrong places leaves separators and quotes before a URL.
+        let text = String(decoding: self[..<(slash - 1)], as: UTF8.self).drop {
+            $0.isWhitespace || ",|['\"".contains($0)
+        }
+        return URLScheme(text) == nil ? nil : String(text)
+    }
 }

@@ -1,0 +1,82 @@
+import Redlock
+import RedlockHost
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockIntegrationSupport
+
+@Suite("A password is never printed or stored", .timeLimit(.minutes(5)), .throttled(.servers))
+struct SecretTests {
+    private static let url = "redis://:hunter2@127.0.0.1:1"
+
+    private func run(_ script: String) async throws -> Programs.Outcome {
+        try await Programs.run([
+            "env", "R=\(Programs.redlock)", "U=\(Self.url)", "REDLOCK_NODES=redis://127.0.0.1:1", "bash", "-c", script,
+        ])
+    }
+
+    @Test(
+        "a misplaced URL is a usage error",
+        arguments: [
+            "$R run -n --node $U $U job -- true", "$R run -n job -- $U", "$R run job --node=$U -- true",
+            "$R status --node $U $U", "$R list $U", "$R break $U", "$R acquire -n $U", "$R release $U", "$R init $U",
+            "$R admin carry-over $U", "$R $U", "$R admin $U", "$R help $U", "$R status --url=$U r", "$R status -u$U r",
+            "$R status --prefix $U", "$R status --tls-ca $U r", "$R run -n --holder $U r -- true",
+            "$R run -n --once $U r -- true", "$R run --schedule $U r -- true", "REDLOCK_KEY_PREFIX=$U $R doctor",
+            "REDLOCK_QUARANTINE=$U $R doctor", "REDLOCK_CONFIG=$U $R list", "$R init cache:6379,password=hunter2",
+        ])
+    func misplaced(script: String) async throws {
+        let outcome = try await run(script)
+        #expect(outcome.status == .exited(64) && !outcome.lines.joined().contains("hunter2"), "\(outcome.lines)")
+    }
+
+    @Test(
+        "an invalid entry is identified by its position",
+        arguments: ["redis://h,password=hunter2,ssl=True", "redis+sentinel://h/main?sentinel-password=a,hunter2"])
+    func position(list: String) async throws {
+        let text = try await run("REDLOCK_NODES='\(list)' $R status r").lines.joined()
+        #expect(text.contains("node 2: ") && !text.contains("hunter2"), "\(text)")
+    }
+
+    @Test(
+        "a readable configuration file causes a warning only if it has a password",
+        arguments: [
+            "redis://h?password=hunter2", "redis+sentinel://h/main?sentinel-password=hunter2", "\(url) | redis://h",
+            "redis://me@h?password-file=/run/secret", "unix:///run/a@b",
+        ])
+    func readableFile(list: String) async throws {
+        let folder = try TemporaryFolder()
+        let outcome = try await run(
+            "cd \(folder.path); echo 'REDLOCK_NODES=\(list)' >conf; chmod 644 conf; $R status --config conf")
+        #expect(outcome.lines.joined().contains("chmod 640") == list.contains("hunter2"))
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test(
+        "the library refuses a node's URL as a name",
+        arguments: ["redis", "REDISS+sentinel", "unix", "jdbc:mysql", "postgresql+psycopg2", ", etcd"])
+    func library(scheme: String) async throws {
+        let url = "\(scheme)://:hunter2@h"
+        let nodes = ["redis://127.0.0.1:1"]
+        let redlock = try Redlock(nodes: nodes)
+        var named = Redlock.Configuration()
+        named.holder = .process(adding: url)
+        var errors = [named, Redlock.Configuration(keyPrefix: url)].map { configuration in
+            #expect(throws: RedlockError.self) { try Redlock(nodes: nodes, configuration: configuration) }
+        }
+        let name = Resource(url)
+        for resource: Resource in [name, [name, "job"], [name, name]] {
+            errors.append(await #expect(throws: RedlockError.self) { try await redlock.tryAcquire(resource) })
+        }
+        await redlock.shutdown()
+        for error in errors {
+            #expect(error?.code == .invalidArgument && error?.description.contains("hunter2") == false)
+        }
+    }
+
+    @Test("other URLs are names", arguments: ["https://example.org/a", "mysql-dump:s3://bucket", "redis:a/b", "/a"])
+    func otherNames(name: String) throws {
+        #expect(try Redlock.Configuration().key(of: Resource(name)) == Array(name.utf8))
+    }
+}
