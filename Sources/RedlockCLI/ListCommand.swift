@@ -47,8 +47,7 @@ enum ListCommand {
                 jobNames.contains(name.bytes) ? Task { try await redlock.jobStatus(of: name) } : nil
             }
             for (status, reading) in zip(try await redlock.statuses(of: page), jobs) {
-                var job: JobStatus?
-                do { job = try await reading?.value } catch { problems.append("\(error)") }
+                let job = await reading?.result ?? .success(nil)
                 if status.isUnreadable {
                     problems.append(
                         "cannot read '\(status.resource)'\(status.nodes.compactMap(\.failure).failuresText)")
@@ -60,13 +59,23 @@ enum ListCommand {
         return problems.first
     }
 
-    private static func line(for status: LockStatus, job: JobStatus?, asJSON: Bool) -> String? {
-        let isHeld = status.state == .held && status.owner?.isForeign == false
-        guard isHeld || job != nil else { return nil }
-        guard asJSON else { return isHeld ? status.description : job.map { "'\(status.resource)' \($0.summary)" } }
+    /// A job whose record cannot be read is listed with the reason, so the list is still complete.
+    private static func line(for status: LockStatus, job: Result<JobStatus?, any Error>, asJSON: Bool) -> String? {
+        var text = status.state == .held && status.owner?.isForeign == false ? status.description : nil
         var object = status.json
-        if job != nil { object.add("job", value: job.json) }
-        return object.text
+        switch job {
+        case .success(nil): break
+        case .success(let job):
+            text = text ?? job.map { "'\(status.resource)' \($0.summary)" }
+            object.add("job", value: job.json)
+        case .failure(let error):
+            text = (text ?? "'\(status.resource)' is not running") + "; \(error)"
+            var record = JSONObject()
+            record.add("state", value: "unreadable")
+            record.add("error", value: "\(error)")
+            object.add("job", value: record)
+        }
+        return text.map { asJSON ? object.text : $0 }
     }
 }
 

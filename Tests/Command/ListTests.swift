@@ -18,6 +18,15 @@ struct ListTests {
         #expect(lines.map { $0.prefix(11) } == ["'a' is held", "'b' is held", "'done' is n"])
     }
 
+    @Test("list shows a damaged job record among the other jobs", arguments: ["SET", "SADD"])
+    func damagedRecord(command: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        cluster.onAll(command, "a:redlock-job", "junk")
+        try await cluster.expect(
+            "$RUN --once 1 b -- true; $R list $LOOK && $R list $LOOK --json",
+            saying: "'a' is not running", "holds no job record", "'b' is not running", #""state":"unreadable""#)
+    }
+
     @Test("list fails if it cannot read a key")
     func listWithoutPermission() async throws {
         let cluster = try await startCluster(nodes: 1)
