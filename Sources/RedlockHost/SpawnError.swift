@@ -13,7 +13,9 @@ extension ChildProcess {
 
         package init(program: [UInt8], number: Int32) {
             self.number = number
-            let name = program.isEmpty ? "''" : String(decoding: program, as: UTF8.self).printable
+            // The value of a misplaced `NAME=value` may be a password.
+            let shown = program.firstIndex(of: UInt8(ascii: "=")).map { Array(program[...$0]) + "…".utf8 } ?? program
+            let name = shown.isEmpty ? "''" : String(decoding: shown, as: UTF8.self).printable
             description =
                 switch number {
                 // The system reports a missing interpreter like a missing program.

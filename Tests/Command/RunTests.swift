@@ -196,4 +196,10 @@ struct RunTests {
         }
         try await cluster.expect("$RUN -x -s r -- true", exits: 64, saying: "cannot be combined with")
     }
+
+    @Test("The value of a variable in the place of the command is not printed")
+    func misplacedVariable() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect("$RUN r -- DB=redis://:secret@host true", exits: 127, saying: "DB=… was not found")
+    }
 }
