@@ -28,11 +28,20 @@ struct PastedJobTests {
         }
     }
 
-    @Test(
-        "A short report runs once, although three machines start it",
-        arguments: [
-            rest(after: "ExecStart=redlock run ", in: "docs/guides/jobs.md"), container("\"--schedule"),
-        ])
+    private static let scheduledJobs = [
+        rest(after: "ExecStart=redlock run ", in: "docs/guides/jobs.md"),
+        rest(after: "- exec redlock run ", in: kubernetes),
+    ]
+
+    @Test("The pod of the CronJob retries, although its two outputs are separate pipes")
+    func retry() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let line = try #require(Self.scheduledJobs[1]).replacing(
+            "/usr/local/bin/report", with: "sh -c '[ $REDLOCK_ATTEMPT = 2 ]'")
+        try await cluster.expect("set -o pipefail; $RUN --retry-delay 1ms \(line) </dev/null | cat")
+    }
+
+    @Test("A short report runs once, although three machines start it", arguments: scheduledJobs)
     func once(arguments: String?) async throws {
         let cluster = try await startCluster(nodes: 1)
         let line = try #require(arguments).replacing("/usr/local/bin/report", with: "printenv REDLOCK_RUN")
