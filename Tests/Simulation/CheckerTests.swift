@@ -362,6 +362,20 @@ struct CheckerTests {
         }
     }
 
+    @Test("a dial reveals a concealed loss of data only when its answer has arrived", arguments: [false, true])
+    func concealedLoss(hasArrived: Bool) {
+        var story = HistoryStory()
+        for node in 0..<3 {
+            story.restart(node, at: 50)
+            story.meet(0, node, run: "old", record: "old 1 empty 0", at: 60)
+            let facts = NodeFacts(name: "new", incarnation: "new", clock: .zero, record: nil)
+            story.add(.identified(node: node, to: 0, facts, isDial: true), at: 70)
+            if hasArrived { story.add(.met(client: 0, node: node, .server(facts), connection: 9), at: 80) }
+        }
+        story.hold(0, at: 100, until: 200)
+        #expect(story.findings().violations.contains { $0.oracle == .quarantine } == hasArrived)
+    }
+
     @Test("a restart excuses nothing if the holder could have restored its keys")
     func holderCouldReclaim() throws {
         for fault in [nil, pause(of: 1), pause(of: 0, for: 100), pause(of: 0, for: 360)] {
