@@ -200,6 +200,6 @@ struct RunTests {
     @Test("The value of a variable in the place of the command is not printed")
     func misplacedVariable() async throws {
         let cluster = try await startCluster(nodes: 1)
-        try await cluster.expect("$RUN r -- DB=redis://:secret@host true", exits: 127, saying: "DB=… was not found")
+        try await cluster.expect("$RUN r -- DB=secret true", exits: 127, saying: "DB=… was not found")
     }
 }

@@ -25,6 +25,8 @@ struct SecretTests {
             "$R status --prefix $U", "$R status --tls-ca $U r", "$R run -n --holder $U r -- true",
             "$R run -n --once $U r -- true", "$R run --schedule $U r -- true", "REDLOCK_KEY_PREFIX=$U $R doctor",
             "REDLOCK_QUARANTINE=$U $R doctor", "REDLOCK_CONFIG=$U $R list", "$R init cache:6379,password=hunter2",
+            "$R status --node 'redis://127.0.0.1:1?password=hunter2?ssl=true' r",
+            "$R status --node 'redis://h?ca=/x;password=hunter2' r",
         ])
     func misplaced(script: String) async throws {
         let outcome = try await run(script)
@@ -55,7 +57,10 @@ struct SecretTests {
 
     @Test(
         "the library refuses a node's URL as a name",
-        arguments: ["redis", "REDISS+sentinel", "unix", "jdbc:mysql", "postgresql+psycopg2", ", etcd"])
+        arguments: [
+            "redis", "REDISS+sentinel", "unix", "jdbc:mysql", "postgresql+psycopg2", ", etcd", "redis+tls",
+            "NODES=redis",
+        ])
     func library(scheme: String) async throws {
         let url = "\(scheme)://:hunter2@h"
         let nodes = ["redis://127.0.0.1:1"]

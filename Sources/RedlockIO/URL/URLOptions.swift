@@ -16,6 +16,10 @@ struct URLOptions {
             let (rawName, rawValue) = pair.cut(at: "=")
             // A word without `=` may be the end of a password, so the message does not repeat it.
             guard pair.contains("=") else { throw error("write options as NAME=VALUE (\(NodeAddress.escapingAdvice))") }
+            // As part of a value, `?ssl=true` would be lost, and `;password=` might be printed.
+            guard !rawValue.drop(while: { !";?, ".contains($0) }).contains("=") else {
+                throw error("separate options by &, and write = in a value as %3D")
+            }
             let name = OptionName(try NodeAddress.percentDecoded(rawName))
             // After a password, an unknown name may be the rest of that password.
             let followsPassword = values[.password] != nil || values[.sentinelPassword] != nil
@@ -24,8 +28,6 @@ struct URLOptions {
                 let value = try NodeAddress.percentDecoded(rawValue)
                 guard !value.isEmpty || option == .password else { throw error("the option \(name) has no value") }
                 values[option] = try self.value(of: option, or: value)
-            } else if rawValue.contains("="), rawValue.contains(where: ";?, ".contains) {
-                throw error("separate options by &, and write = in a value as %3D")
             } else if let intended = known.map(\.name).first(where: name.isNearMiss) {
                 throw error("unknown option '\(label)'; did you mean '\(intended)'?")
             } else if name.mayMatter(withValue: rawValue) {

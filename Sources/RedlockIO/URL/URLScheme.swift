@@ -40,7 +40,7 @@ struct URLScheme {
 }
 
 extension [UInt8] {
-    /// The scheme, if these bytes begin like a node's URL. Such text may contain a password, so it is never used as a name, or printed.
+    /// The scheme, if these bytes are a node's URL, or any other URL with a password. Such text is never used as a name, or printed.
     package var nodeScheme: String? {
         // Every request checks its name, so the usual case allocates nothing.
         guard let slash = firstIndex(of: UInt8(ascii: "/")), slash > 0, self[(slash - 1)...].starts(with: "://".utf8)
@@ -49,6 +49,8 @@ extension [UInt8] {
         let text = String(decoding: self[..<(slash - 1)], as: UTF8.self).drop {
             $0.isWhitespace || ",|['\"".contains($0)
         }
-        return URLScheme(text) == nil ? nil : String(text)
+        let authority = self[(slash + 2)...].prefix { $0 != UInt8(ascii: "/") }
+        let hasPassword = authority.drop { $0 != UInt8(ascii: ":") }.contains(UInt8(ascii: "@"))
+        return URLScheme(text) != nil || hasPassword ? String(text) : nil
     }
 }

@@ -47,7 +47,7 @@ struct PastedURLTests {
             ("redis://h;password=secret", "NAME=VALUE"),
             ("postgres://h/d?ssl=verify-full&ssl_cert_reqs=none", "disagree"), ("redis://h?%68ost=a", "'host'"),
             ("redis://h?pasword=secret", "'password'"), ("redis://h?bd=1", "'db'"), ("redis://h/1?db=2", "twice"),
-            ("redis://me@h", "password"), ("redis://h?db=0;password=secret", "database"),
+            ("redis://me@h", "password"), ("redis://h?db=0;password=secret", "by &"),
             ("redis://h?ssl=maybe", "true|false"),
             ("rediss://h?ssl=false", "on and off"), ("rediss://h?ssl_check_hostname=false", "disagree"),
             ("postgres://h/d?sslmode=verify-full&ssl_cert_reqs=none", "disagree"),
