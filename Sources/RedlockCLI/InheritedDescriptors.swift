@@ -11,12 +11,19 @@ struct InheritedDescriptors: Sendable {
     private static let searchLimit: Int32 = 1_024
 
     private let numbers: [Int32]
+    /// The inputs that were not empty and closed from the start.
+    private let inputs: [Int32]
 
     /// Call it before any connection is opened.
     init() {
         let candidates = Folder.names(in: "/dev/fd")?.compactMap { Int32($0) } ?? Array(0..<Self.searchLimit)
         numbers = candidates.sorted().filter { fcntl($0, F_GETFD) & FD_CLOEXEC == 0 }
+        inputs = numbers.filter { Self.isReadOnly($0) && Self.mayCarryData($0) }
     }
+
+    /// Whether an input is a file, or a pipe that has data or has ended. A leader that starts again would miss its beginning.
+    /// The outputs of a leader are streams, to which it may append.
+    var hasSpentInput: Bool { inputs.contains { Self.events(of: $0) != 0 } }
 
     /// Why this process must not repeat the attempt that is about to begin; nil if it may.
     var obstacleToRetry: String? {
@@ -36,15 +43,18 @@ struct InheritedDescriptors: Sendable {
         if descriptor != STDIN_FILENO, file.st_dev == log.st_dev, file.st_ino == log.st_ino { return false }
         switch file.st_mode & S_IFMT {
         case S_IFCHR: return false
-        case S_IFREG: return file.st_size > 0 || fcntl(descriptor, F_GETFL) & O_ACCMODE != O_RDONLY
-        default: return file.st_mode != InheritedPipe.mode && !isEmptyAndClosed(descriptor)
+        case S_IFREG: return file.st_size > 0 || !isReadOnly(descriptor)
+        // Only a pipe that is empty and closed reports nothing but the hang-up.
+        default: return file.st_mode != InheritedPipe.mode && events(of: descriptor) != POLLHUP
         }
     }
 
-    private static func isEmptyAndClosed(_ pipe: Int32) -> Bool {
-        var entry = pollfd(fd: pipe, events: Int16(POLLIN), revents: 0)
+    private static func isReadOnly(_ descriptor: Int32) -> Bool { fcntl(descriptor, F_GETFL) & O_ACCMODE == O_RDONLY }
+
+    private static func events(of descriptor: Int32) -> Int16 {
+        var entry = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
         _ = unsafe poll(&entry, 1, 0)
-        return entry.revents == POLLHUP
+        return entry.revents
     }
 
     private static func status(of descriptor: Int32) -> stat {

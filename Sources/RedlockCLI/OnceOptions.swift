@@ -18,7 +18,6 @@ struct OnceOptions: Sendable {
     let succeedsIfSkipped: Bool
     /// Whether the wait lasts for as long as another process works on this run.
     let awaitsOtherAttempts: Bool
-    let descriptors: InheritedDescriptors
 
     /// The options that name a run.
     static let names = ["once", "every", "schedule"]
@@ -61,7 +60,6 @@ struct OnceOptions: Sendable {
         }
         memory = try arguments.time("once-for", JobPolicy.timeLimits)
         isRerun = arguments.has("rerun")
-        descriptors = InheritedDescriptors()
         succeedsIfSkipped = arguments.has("once-ok")
         awaitsOtherAttempts = name == "once" && !["wait", "nonblock"].contains(where: arguments.has)
         if arguments.has("attempts") {

@@ -30,7 +30,7 @@ extension RunCommand {
             while true {
                 switch try await begin(&request, within: retriesEnd - .now, once: once) {
                 case .begun(let attempt, let holder):
-                    let obstacle = once.descriptors.obstacleToRetry
+                    let obstacle = options.descriptors.obstacleToRetry
                     let outcome = try await work(on: attempt, as: holder)
                     guard once.timetable != nil, !once.isRerun, job.supervisor.startsAgain, case .ran(_, nil) = outcome
                     else {

@@ -67,6 +67,12 @@ struct RunCommand {
             guard options.rules.isLeader, job.supervisor.startsAgain, case .ran(_, let loss?) = outcome else {
                 return outcome
             }
+            guard !options.descriptors.hasSpentInput else {
+                log.warning(
+                    "not starting the command again: its input cannot be read twice. Redirect inside COMMAND",
+                    event: "givesUp")
+                return outcome
+            }
             log.warning("\(loss); the command starts again when the lock is held again", event: "startsAgain")
             job.prepareNextRun()
         }

@@ -23,6 +23,7 @@ struct RunOptions: Sendable {
     let rules: Supervisor.Rules
     /// Whether the grace period lasts beyond the lock.
     let mayOutlastLock: Bool
+    let descriptors = InheritedDescriptors()
 
     var kind: LockKind<Lease> {
         if rules.isLeader, sharing == nil, resource.all.count == 1 { return .job }

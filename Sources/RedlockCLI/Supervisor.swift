@@ -14,12 +14,14 @@ struct Supervisor {
         case waiting
         case running
         /// The command has exited, and its descendants may still run.
-        case draining(Exit, Remains)
+        case draining(Exit, Remains, since: ContinuousClock.Instant)
         case done(Verdict)
     }
 
     /// How long a stop or the descendants may take before a line says so.
     static let noticeDelay = Duration.seconds(3)
+    /// How long descendants may take to end by themselves. Helpers such as `tee` end when the command's exit closes their input.
+    static let settlingTime = Duration.milliseconds(500)
     /// For how long SIGKILL is repeated. A process may fork just before the signal, and one that hangs in the kernel never ends.
     static let killTimeout = Duration.milliseconds(500)
     static let terminationSignals = [SIGHUP, SIGINT, SIGQUIT, SIGTERM]
@@ -55,7 +57,7 @@ struct Supervisor {
         case .received(let signal):
             return receive(signal, at: now)
         case .exited(let exit, let remains, let hadTerminal):
-            phase = .draining(exit, remains)
+            phase = .draining(exit, remains, since: now)
             noticeTime = now + Self.noticeDelay
             guard let key = key(thatCaused: exit, hadTerminal: hadTerminal) else { return [] }
             received.insert(Signal(number: key.number, isFromTerminal: true))
@@ -64,6 +66,8 @@ struct Supervisor {
             return drain(remains, at: now) + dueActions(at: now)
         case .lockLost:
             guard needsLock else { return [] }
+            // A leader that has exited by itself must not start again.
+            if case .draining = phase, rules.isLeader { return beginGracePeriod(at: now) }
             isLockLost = true
             return beginGracePeriod(at: now)
         case .outOfTime:
@@ -100,7 +104,7 @@ extension Supervisor {
             guard !signal.isKey else { return [forward] }
             noticeTime = now + Self.noticeDelay
             return [forward, .check(at: now + Self.noticeDelay)]
-        case .draining(_, let remains):
+        case .draining(_, let remains, _):
             if signal.isKey || Self.stopSignals.contains(signal.number) { stopRequest = signal.number }
             // No exit code shows whether the signal kills an orphan.
             if remains != .nothing { cutShortExit = .signal(signal.number) }
@@ -139,9 +143,9 @@ extension Supervisor {
     /// Whether any process runs that the lock covers.
     private var needsLock: Bool {
         switch phase {
-        case .waiting, .done, .draining(_, .nothing): return false
+        case .waiting, .done, .draining(_, .nothing, _): return false
         case .running: return true
-        case .draining(let exit, let remains):
+        case .draining(let exit, let remains, _):
             if rules.isLeader || isLockLost || stopRequest != nil { return true }
             // After a failure, what looks like daemons may be the workers of a crashed parent.
             return !rules.releasesAtExit && (remains == .work || exit != .code(0))
@@ -149,8 +153,8 @@ extension Supervisor {
     }
 
     private mutating func drain(_ remains: Remains, at now: ContinuousClock.Instant) -> [Action] {
-        guard case .draining(let exit, _) = phase else { return [] }
-        phase = .draining(exit, remains)
+        guard case .draining(let exit, _, let exitTime) = phase else { return [] }
+        phase = .draining(exit, remains, since: exitTime)
         // Any signal that has ended the command was a request to stop.
         if let fatal = received.first(where: { ExitCode.signal($0.number) == exit.shellCode }) {
             stopRequest = fatal.number
@@ -159,6 +163,9 @@ extension Supervisor {
             phase = .done(verdict(for: exit))
             return []
         }
+        // With `--signal-all`, the descendants may be dying of the request.
+        let wereSignalled = rules.signalsAll && stopRequest != nil
+        guard wereSignalled || exitTime + Self.settlingTime <= now else { return [] }
         if let stopRequest {
             cutShortExit = .signal(stopRequest)
             return [.terminateOrphans]
@@ -204,7 +211,9 @@ extension Supervisor {
 extension Supervisor {
     private func verdict(for exit: Exit) -> Verdict {
         guard !isLockLost else { return .lost }
-        let interruption = stopRequest ?? Self.terminationSignals.last(where: hasReceived)
+        // With `--signal-all`, any signal may have killed a worker.
+        let disruptive = received.map(\.number).filter { rules.signalsAll || Self.terminationSignals.contains($0) }
+        let interruption = stopRequest ?? disruptive.max()
         switch exit {
         case .code(0):
             if let cutShortExit { return .cutShort(cutShortExit) }

@@ -65,4 +65,10 @@ struct ForeverTests {
         await service.expect(exit: 69, ["WRONGPASS"])
     }
 
+    @Test("--forever does not start the command again with input that it has used up")
+    func spentInput() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let work = "sh -c 'read x || exit 0; redis-cli -u $REDLOCK_NODES SET r other EX 3; exec sleep 600'"
+        try await cluster.expect("echo row | $RUN --forever --ttl 3s r -- \(work)", exits: 76, saying: "read twice")
+    }
 }

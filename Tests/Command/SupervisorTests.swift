@@ -12,7 +12,7 @@ extension Supervisor.Rules {
     fileprivate static let plain = Self(grace: .seconds(10))
     fileprivate static let leader = Self(grace: plain.grace, isLeader: true)
     fileprivate static let recorded = Self(grace: plain.grace, trustsExitCode: false)
-    fileprivate static let signalAll = Self(grace: plain.grace, signalsAll: true)
+    fileprivate static let signalAll = Self(grace: plain.grace, signalsAll: true, trustsExitCode: false)
     fileprivate static let releaseAtExit = Self(grace: plain.grace, releasesAtExit: true)
 }
 
@@ -32,7 +32,11 @@ extension Supervisor.Event {
 extension Supervisor {
     fileprivate init(_ rules: Rules, after events: [Event]) {
         self.init(rules)
-        for event in events { _ = handle(event, at: start) }
+        for event in events {
+            // The command has exited so early that its descendants have had their time to settle.
+            let time = if case .exited = event { start - Self.settlingTime } else { start }
+            _ = handle(event, at: time)
+        }
     }
 
     fileprivate var verdict: Verdict? { if case .done(let verdict) = phase { verdict } else { nil } }
@@ -212,6 +216,7 @@ struct SupervisorTests {
             End(.recorded, .signal(SIGTERM), .death(SIGKILL), is: .failed(exitCode: 137)),
             End(.recorded, .signal(SIGTERM), .exit(137), is: .failed(exitCode: 137)),
             End(.leader, .exit(3), .checked(.work), is: .failed(exitCode: 3)),
+            End(.leader, .exit(3, leaving: .work), .lockLost, is: .failed(exitCode: 3)),
 
             End(.plain, .signal(SIGTERM), .death(SIGTERM), is: .interrupted(.signal(SIGTERM))),
             End(.plain, .death(SIGTERM), .signal(SIGTERM), is: .interrupted(.signal(SIGTERM))),
@@ -220,6 +225,7 @@ struct SupervisorTests {
             End(.plain, .signal(SIGTERM), .exit(143), is: .interrupted(.code(143))),
             End(.plain, .signal(SIGQUIT), .exit(2), is: .interrupted(.code(2))),
 
+            End(.signalAll, .signal(SIGUSR1), .exit(0), is: .unconfirmed(signal: SIGUSR1)),
             End(.recorded, .signal(SIGHUP), .exit(0), is: .unconfirmed(signal: SIGHUP)),
             End(.recorded, .exit(0), .signal(SIGTERM), is: .unconfirmed(signal: SIGTERM)),
 
@@ -258,5 +264,16 @@ struct SupervisorTests {
     func consequences(verdict: Verdict, exit: Exit, outcome: RunAttempt.Outcome) {
         #expect(verdict.exit == exit)
         #expect(verdict.outcome(lossReason: "expired") == outcome)
+    }
+
+    @Test(
+        "A helper that ends by itself just after the command gets no signal, and costs no success",
+        arguments: [(.leader, []), (.plain, [.signal(SIGTERM)]), (.signalAll, [.signal(SIGTERM)])]
+            as [(Supervisor.Rules, [Supervisor.Event])])
+    func settling(rules: Supervisor.Rules, events: [Supervisor.Event]) {
+        var supervisor = Supervisor(rules, after: [.started] + events + [.exit(0, leaving: .work)])
+        #expect(supervisor.handle(.checked(.work), at: start - .milliseconds(1)).isEmpty != rules.signalsAll)
+        _ = supervisor.handle(.checked(.nothing), at: start)
+        #expect(supervisor.verdict == (rules.signalsAll ? .cutShort(.signal(SIGTERM)) : .succeeded))
     }
 }
