@@ -92,8 +92,8 @@ final class Descendants {
     func signal(_ number: Int32, to recipients: Supervisor.Recipients) throws(ChildProcess.SignalFailure) {
         switch recipients {
         case .command: if kill(command.id, number) != 0, errno == EPERM { throw .notPermitted }
-        case .group where command.hasGroup: try command.signalGroup(number)
-        case .group, .orphans: for orphan in orphans { signal(number, toOrphan: orphan) }
+        case .group: try command.signalGroup(number)
+        case .orphans: for orphan in orphans { signal(number, toOrphan: orphan) }
         case .all: try signalAll(number)
         }
     }

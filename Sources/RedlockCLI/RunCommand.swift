@@ -174,15 +174,15 @@ extension RunCommand {
 
     /// Says why the exit status is not the command's own.
     private func explain(_ verdict: Verdict) {
-        let beginning = "'\(options.resource)' is not done: the command exited with 0"
         switch verdict {
         case .unconfirmed(let signal):
             log.failure(
-                "\(beginning) after signal \(signal)", code: "interrupted",
+                "run not recorded as complete: the command exited with 0 after signal \(signal)", code: "interrupted",
                 hint: "the next start repeats the run; if the command always finishes its work, use --trust-exit-code")
         case .cutShort(let exit):
             log.failure(
-                "\(beginning), but left processes running that redlock had to signal", code: "interrupted",
+                "the command exited with 0, but left processes running that were signalled; their work may be incomplete",
+                code: "interrupted",
                 hint: exit == .code(exit.shellCode) ? "with --forever, run the program in the foreground" : "")
         case .succeeded, .failed, .interrupted, .lost: break
         }

@@ -57,7 +57,7 @@ struct RunOptions: Sendable {
             Option(
                 "grace", value: .text("TIME"),
                 help: "time from SIGTERM to SIGKILL after a loss (a tenth of the ttl, or of a shorter --max-hold)"),
-            Option("signal-all", help: "pass SIGTERM on to all descendants, and other signals to the process group"),
+            Option("signal-all", help: "pass SIGTERM and SIGINT on to all descendants"),
             Option("release-at-exit", help: "release when COMMAND ends, though its descendants run on"),
             Option(
                 "trust-exit-code",

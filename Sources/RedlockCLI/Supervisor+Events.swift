@@ -10,7 +10,7 @@ extension Supervisor {
         var isLeader = false
         /// `--release-at-exit`: descendants may work on without the lock.
         var releasesAtExit = false
-        /// `--signal-all`: SIGTERM goes to all descendants, and other signals to the process group.
+        /// `--signal-all`: SIGTERM and SIGINT go to all descendants. Other signals do not, because a reload would kill workers.
         var signalsAll = false
         /// Whether exit code 0 means that the command has completed its own work, even after a termination signal.
         var trustsExitCode = true

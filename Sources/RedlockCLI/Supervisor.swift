@@ -117,9 +117,9 @@ extension Supervisor {
     }
 
     private func recipients(of signal: Signal) -> Recipients {
-        if rules.signalsAll, signal.number == SIGTERM { return .all }
         // Without this program, the terminal would signal the command's whole group.
-        if rules.signalsAll || signal.isFromTerminal { return .group }
+        if signal.isFromTerminal { return .group }
+        if rules.signalsAll, Self.stopSignals.contains(signal.number) { return .all }
         return if case .running = phase { .command } else { .orphans }
     }
 
@@ -211,9 +211,7 @@ extension Supervisor {
 extension Supervisor {
     private func verdict(for exit: Exit) -> Verdict {
         guard !isLockLost else { return .lost }
-        // With `--signal-all`, any signal may have killed a worker.
-        let disruptive = received.map(\.number).filter { rules.signalsAll || Self.terminationSignals.contains($0) }
-        let interruption = stopRequest ?? disruptive.max()
+        let interruption = stopRequest ?? Self.terminationSignals.last(where: hasReceived)
         switch exit {
         case .code(0):
             if let cutShortExit { return .cutShort(cutShortExit) }

@@ -243,7 +243,7 @@ struct OnceTests {
             #"exec $RUN --once 2026-12-01 r -- sh -c 'trap "exit 0" TERM INT QUIT HUP; echo begins; read x; exit 0'"#)
         await job.skip(to: "begins")
         job.process.signal(signal)
-        await job.expect(end: .signalled(signal), ["'r' is not done"])
+        await job.expect(end: .signalled(signal), ["not recorded as complete"])
         try await cluster.expect("$RUN --once 2026-12-01 --attempts 1 r -- printenv REDLOCK_ATTEMPT", saying: "1")
     }
 
@@ -278,7 +278,7 @@ struct OnceTests {
         let job = try cluster.start("exec $RUN --once 2026-12-01 \(rest) -- sh -c 'sleep 600 &'")
         await job.skip(to: "command ended")
         job.process.signal(SIGUSR1)
-        await job.expect(end: .signalled(SIGUSR1), ["is not done"])
+        await job.expect(end: .signalled(SIGUSR1), ["may be incomplete"])
     }
 
     @Test(
@@ -317,7 +317,8 @@ struct OnceTests {
     func stoppedOrphan(options: String) async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = #"sh -c 'sleep 60 & trap "exit 0" TERM; kill $PPID; wait'"#
-        try await cluster.start("exec $RUN \(options) r -- \(job)").expect(end: .signalled(SIGTERM), ["is not done"])
+        try await cluster.start("exec $RUN \(options) r -- \(job)").expect(
+            end: .signalled(SIGTERM), ["may be incomplete"])
     }
 
     @Test("With --signal-all, a run is not done either if a worker is still stopping after the command has exited")

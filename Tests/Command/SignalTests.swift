@@ -9,21 +9,23 @@ import Testing
 
 @Suite("redlock run and signals", .throttled(.servers))
 struct SignalTests {
-    /// Starts a second process, which ends only if the group gets the signal. It prints its process ID itself: between
+    /// Starts a second process, which ends only by a signal. It prints its process ID itself: between
     /// fork and exec a shell's child ignores signals that the shell traps.
     private static let background = "sh -c 'echo $$; exec sleep 600' &"
 
-    @Test("With --signal-all, a signal reaches the whole group", arguments: [SIGTERM, SIGHUP, SIGUSR1])
+    @Test(
+        "If a signal kills the command, its orphans end, and redlock dies of that signal",
+        arguments: [SIGTERM, SIGHUP, SIGUSR1])
     func signals(_ signal: Int32) async throws {
         let cluster = try await startCluster(nodes: 3)
         let nodes = cluster.urls.flatMap { ["--node", $0] }
-        let script = "trap 'exit 9' USR1; \(Self.background) wait"
+        let script = "\(Self.background) wait"
         let program = try Conversation(
-            CLI.words(["run"]) + nodes + ["--signal-all", "r", "--", "sh", "-c", script])
+            CLI.words(["run"]) + nodes + ["r", "--", "sh", "-c", script])
         let background = try #require(await program.readLine().flatMap { Int32($0) })
         program.process.signal(signal)
         let outcome = await program.finish()
-        #expect(outcome.status == (signal == SIGUSR1 ? .exited(9) : .signalled(signal)))
+        #expect(outcome.status == .signalled(signal))
         try await eventually("the whole group is gone") { hasEnded(background) }
         #expect(!cluster.hasKey("r"))
     }

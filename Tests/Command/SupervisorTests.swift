@@ -12,7 +12,7 @@ extension Supervisor.Rules {
     fileprivate static let plain = Self(grace: .seconds(10))
     fileprivate static let leader = Self(grace: plain.grace, isLeader: true)
     fileprivate static let recorded = Self(grace: plain.grace, trustsExitCode: false)
-    fileprivate static let signalAll = Self(grace: plain.grace, signalsAll: true, trustsExitCode: false)
+    fileprivate static let signalAll = Self(grace: plain.grace, signalsAll: true)
     fileprivate static let releaseAtExit = Self(grace: plain.grace, releasesAtExit: true)
 }
 
@@ -110,7 +110,7 @@ struct SupervisorTests {
             Row(.plain, .started, .terminal(SIGINT), does: [.forward(SIGINT, to: .group)]),
             Row(.plain, .started, .terminal(SIGWINCH), does: [.forward(SIGWINCH, to: .group)]),
             Row(.signalAll, .started, .signal(SIGTERM), does: [.forward(SIGTERM, to: .all), notice]),
-            Row(.signalAll, .started, .signal(SIGHUP), does: [.forward(SIGHUP, to: .group)]),
+            Row(.signalAll, .started, .signal(SIGHUP), does: [.forward(SIGHUP, to: .command)]),
             Row(.plain, .exit(0, leaving: .work), .signal(SIGHUP), does: [.forward(SIGHUP, to: .orphans)]),
             Row(.plain, .exit(0), .checked(.nothing), .signal(SIGTERM), does: []),
         ])
@@ -225,7 +225,6 @@ struct SupervisorTests {
             End(.plain, .signal(SIGTERM), .exit(143), is: .interrupted(.code(143))),
             End(.plain, .signal(SIGQUIT), .exit(2), is: .interrupted(.code(2))),
 
-            End(.signalAll, .signal(SIGUSR1), .exit(0), is: .unconfirmed(signal: SIGUSR1)),
             End(.recorded, .signal(SIGHUP), .exit(0), is: .unconfirmed(signal: SIGHUP)),
             End(.recorded, .exit(0), .signal(SIGTERM), is: .unconfirmed(signal: SIGTERM)),
 
