@@ -232,4 +232,20 @@ struct DescendantTests {
         try await cluster.expect(
             "$RUN --ttl 3s --grace 30s a -- $RUN b -- bash -c '\(script)'", exits: 76, saying: "status 143")
     }
+
+    /// An orphan in a session of its own misses the SIGCONT for the command's group.
+    @Test(
+        "A suspended command or orphan is continued, so that it can handle its SIGTERM",
+        arguments: ["", #"'setsid sh -c "$0" & wait'"#])
+    func suspended(parent: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let work = "'trap exit TERM; echo worker $$; while sleep 0.1; do :; done'"
+        let program = try cluster.start("exec $RUN r -- sh -c \(parent) \(work)")
+        let worker = try await worker(of: program)
+        defer { if !hasEnded(worker) { kill(worker, SIGKILL) } }
+        kill(worker, SIGSTOP)
+        program.process.signal(SIGTERM)
+        try await eventually("it ends") { hasEnded(worker) }
+        _ = await program.finish()
+    }
 }

@@ -22,7 +22,9 @@ struct ForeverTests {
     @Test("--forever starts the command again after a lost lock, until a signal ends it")
     func restart() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let service = try cluster.start("exec $RUN --forever --ttl 3s r -- sh -c 'echo begins; exec sleep 600'")
+        // An open pipe that never has data, as under supervisord, is no obstacle.
+        let service = try cluster.start(
+            "exec $RUN --forever --ttl 3s r -- sh -c 'echo begins; exec sleep 600' < <(exec cat 2>&-)")
         await service.skip(to: "begins")
         cluster.takeAway("r")
         await service.skip(to: "starts again")

@@ -84,4 +84,14 @@ struct SecretTests {
     func otherNames(name: String) throws {
         #expect(try Redlock.Configuration().key(of: Resource(name)) == Array(name.utf8))
     }
+
+    @Test("the library refuses a node's URL as the name of a run")
+    func urlAsRun() async throws {
+        let redlock = try Redlock(nodes: ["redis://127.0.0.1:1"])
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.once("job", run: "redis://:hunter2@h", waitingUpTo: .zero) { _ in }
+        }
+        await redlock.shutdown()
+        #expect(error?.code == .invalidArgument && error?.description.contains("hunter2") == false)
+    }
 }

@@ -97,6 +97,8 @@ struct SupervisorTests {
             Row(.leader, .signal(SIGQUIT), does: [.endWait]),
             Row(.leader, .signal(SIGHUP), does: []),
             Row(.leader, .signal(SIGUSR1), does: []),
+            Row(.leader, .signal(SIGUSR2), does: []),
+            Row(.leader, .signal(SIGALRM), does: []),
             Row(.leader, .terminal(SIGHUP), does: [.endWait]),
         ])
     func waiting(row: Row) throws { try row.check() }
@@ -274,5 +276,11 @@ struct SupervisorTests {
         #expect(supervisor.handle(.checked(.work), at: start - .milliseconds(1)).isEmpty != rules.signalsAll)
         _ = supervisor.handle(.checked(.nothing), at: start)
         #expect(supervisor.verdict == (rules.signalsAll ? .cutShort(.signal(SIGTERM)) : .succeeded))
+    }
+
+    @Test("The workers of a leader that is stopping do not outlast a lost lock")
+    func lossDuringStop() throws {
+        try Row(.leader, .started, .signal(SIGTERM), .exit(0, leaving: .work), .lockLost, does: Self.gracePeriod)
+            .check()
     }
 }

@@ -81,6 +81,14 @@ struct URLSecurityTests {
         }
     }
 
+    @Test("A URL's certificate or key is never paired with the one for all nodes", arguments: ["cert=C", "key=K"])
+    func halfOfPair(option: String) {
+        var shared = TLSSettings()
+        shared.certificate = "c"
+        shared.key = "k"
+        #expect(throws: NodeAddress.ParseError.self) { try parse("mysql://h/d?\(option)", shared: shared) }
+    }
+
     @Test("A TLS file must be a path", arguments: ["", "redis://:secret@h"])
     func invalidFile(path: String) {
         var shared = TLSSettings()
