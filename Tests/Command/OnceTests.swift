@@ -358,7 +358,8 @@ struct OnceTests {
     @Test("The next run does not supersede a --rerun that waits for the lock")
     func rerun() async throws {
         let cluster = try await startCluster(nodes: 1)
-        try await cluster.expect(
+        let lines = try await cluster.expect(
             "redis-cli -u $REDLOCK_NODES SET r other EX 3; $RUN --every 1s --rerun r -- echo ran", saying: "ran")
+        #expect(!lines.joined().contains("skipped run"))
     }
 }

@@ -66,7 +66,8 @@ package struct JobRequest: Sendable {
 
     /// - Parameter now: Milliseconds since 1970.
     mutating func moveOnIfSuperseded(at now: Int64) {
-        guard let next = rules.run.times?.next, now >= next, let run = try? timetable?.run(at: now) else { return }
+        guard let next = rules.run.times?.next, now >= next, !rules.isRerun, let run = try? timetable?.run(at: now)
+        else { return }
         rules.run = run.run
     }
 }
