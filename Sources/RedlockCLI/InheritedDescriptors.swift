@@ -18,7 +18,7 @@ struct InheritedDescriptors: Sendable {
     init() {
         let candidates = Folder.names(in: "/dev/fd")?.compactMap { Int32($0) } ?? Array(0..<Self.searchLimit)
         numbers = candidates.sorted().filter { fcntl($0, F_GETFD) & FD_CLOEXEC == 0 }
-        inputs = numbers.filter { Self.isReadOnly($0) && Self.mayCarryData($0) }
+        inputs = numbers.filter { ($0 == STDIN_FILENO || Self.isReadOnly($0)) && Self.mayCarryData($0) }
     }
 
     /// Whether an input is a file, or a pipe that has data or has ended. A leader that starts again would miss its beginning.

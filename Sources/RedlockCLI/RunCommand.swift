@@ -179,11 +179,12 @@ extension RunCommand {
             log.failure(
                 "run not recorded as complete: the command exited with 0 after signal \(signal)", code: "interrupted",
                 hint: "the next start repeats the run; if the command always finishes its work, use --trust-exit-code")
-        case .cutShort(let exit):
+        case .cutShort:
+            let hasDetached = options.rules.isLeader && job.supervisor.stopRequest == nil
             log.failure(
                 "the command exited with 0, but left processes running that were signalled; their work may be incomplete",
                 code: "interrupted",
-                hint: exit == .code(exit.shellCode) ? "with --forever, run the program in the foreground" : "")
+                hint: hasDetached ? "with --forever, run the program in the foreground" : "")
         case .succeeded, .failed, .interrupted, .lost: break
         }
     }

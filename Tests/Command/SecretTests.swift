@@ -59,7 +59,7 @@ struct SecretTests {
         "the library refuses a node's URL as a name",
         arguments: [
             "redis", "REDISS+sentinel", "unix", "jdbc:mysql", "postgresql+psycopg2", ", etcd", "redis+tls",
-            "NODES=redis",
+            "NODES=redis", "a:hunter2@h,redis",
         ])
     func library(scheme: String) async throws {
         let url = "\(scheme)://:hunter2@h"
@@ -80,7 +80,9 @@ struct SecretTests {
         }
     }
 
-    @Test("other URLs are names", arguments: ["https://example.org/a", "mysql-dump:s3://bucket", "redis:a/b", "/a"])
+    @Test(
+        "other URLs are names",
+        arguments: ["https://example.org/a", "https://h:80?to=a@b", "mysql-dump:s3://bucket", "redis:a/b", "/a"])
     func otherNames(name: String) throws {
         #expect(try Redlock.Configuration().key(of: Resource(name)) == Array(name.utf8))
     }

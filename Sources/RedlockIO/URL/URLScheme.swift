@@ -49,8 +49,10 @@ extension [UInt8] {
         let text = String(decoding: self[..<(slash - 1)], as: UTF8.self).drop {
             $0.isWhitespace || ",|['\"".contains($0)
         }
-        let authority = self[(slash + 2)...].prefix { $0 != UInt8(ascii: "/") }
+        let authority = self[(slash + 2)...].prefix { !"/?".utf8.contains($0) }
         let hasPassword = authority.drop { $0 != UInt8(ascii: ":") }.contains(UInt8(ascii: "@"))
-        return URLScheme(text) != nil || hasPassword ? String(text) : nil
+        guard URLScheme(text) == nil else { return String(text) }
+        // An unknown scheme is not shown, because it may contain the password of an earlier entry.
+        return hasPassword ? "…" : nil
     }
 }
