@@ -25,6 +25,7 @@ struct SecretTests {
             "$R status --prefix $U", "$R status --tls-ca $U r", "$R run -n --holder $U r -- true",
             "$R run -n --once $U r -- true", "$R run --schedule $U r -- true", "REDLOCK_KEY_PREFIX=$U $R doctor",
             "REDLOCK_QUARANTINE=$U $R doctor", "REDLOCK_CONFIG=$U $R list", "$R init cache:6379,password=hunter2",
+            "$R status --node 'redis://h?password:hunter2==' r", "$R status --node 'redis://h?password%3Dhunter2==' r",
             "$R status --node 'redis://127.0.0.1:1?password=hunter2?ssl=true' r",
             "$R status --node 'redis://h?ca=/x;password=hunter2' r",
         ])

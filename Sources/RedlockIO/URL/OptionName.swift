@@ -23,7 +23,8 @@ struct OptionName: CustomStringConvertible {
     private static let tuningParts = ["timeout", "keepalive", "interval", "size"]
 
     init(_ text: String) {
-        description = text.excerpt()
+        // What follows a wrong separator, as in `password:secret=`, is a value.
+        description = String(text.prefix { !":=".contains($0) }).excerpt()
         letters = text.lowercased().filter(\.isLetter)
         let spaced = zip(" " + text, text).map { previous, next in
             previous.isLowercase && next.isUppercase ? " \(next)" : "\(next)"
