@@ -57,7 +57,7 @@ struct ForeverTests {
     func wrongPassword() async throws {
         let cluster = try await startCluster(nodes: 1)
         let run =
-            "exec $RUN --forever --node \(cluster.urls[0].replacing("//", with: "//app:secret@")) --ttl 3s r -- sh -c 'echo ran; exec sleep 600'"
+            "exec $RUN --forever --node \(cluster.urls[0].replacing("//", with: "//app:secret@")) --ttl 3s r -- sh -c 'echo ran; exec sleep 600' </dev/null"
         try await cluster.expect(run, exits: 69, saying: "WRONGPASS")
 
         cluster.onAll("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all")
