@@ -16,6 +16,8 @@ enum CheckCommand {
         notes: """
             It starts its own servers on this machine, so redis-server must be installed.
             The project's guide to adapters has the protocol of --client.
+            \(ruleList)
+
             exit: 0 no required rule failed, 1 one failed, 2 one was inconclusive,
               64 wrong usage, or the adapter fails in the first rule
 
@@ -23,6 +25,13 @@ enum CheckCommand {
                 redlock-sim check --client 'python3 adapter.py' --out results
             """,
         run: { try run($0).rawValue })
+
+    private static var ruleList: String {
+        let sections = [("Required rules:", true), ("Faults that a correct lock need not survive:", false)]
+        return sections.flatMap { title, isRequired in
+            ["", title] + Rule.all.filter { $0.isRequired == isRequired }.map { "  \($0.name)\n    \($0.summary)" }
+        }.joined(separator: "\n")
+    }
 
     private static func run(_ arguments: Arguments) throws -> ExitCode {
         let rules = try rules(named: arguments.words(atMost: Rule.all.count))

@@ -89,12 +89,17 @@ enum WireOwnerID {
     /// Returns the owner ID and the resource of a command. A script's digest looks like an owner ID, but stands before the
     /// resource, so it is skipped.
     static func find(in words: [[UInt8]], resources: [[UInt8]: Int]) -> Match? {
+        // The values of other libraries have any form, and their keys may have a prefix.
+        if words.count > 3, String(decoding: words[0], as: UTF8.self).uppercased() == "SET" {
+            guard let resource = LiveKeys.resource(in: String(decoding: words[1], as: UTF8.self)),
+                resource < resources.count
+            else { return nil }
+            return Match(
+                ownerID: String(decoding: words[2].prefix(length), as: UTF8.self), resource: resource, isRelease: false)
+        }
         guard let position = words.firstIndex(where: { resources[$0] != nil }),
-            let resource = resources[words[position]]
+            let resource = resources[words[position]], let index = words[(position + 1)...].firstIndex(where: isOwnerID)
         else { return nil }
-        // The values of other libraries have any form.
-        let isSet = position == 1 && words.count > 3 && String(decoding: words[0], as: UTF8.self).uppercased() == "SET"
-        guard let index = isSet ? 2 : words[(position + 1)...].firstIndex(where: isOwnerID) else { return nil }
         return Match(
             ownerID: String(decoding: words[index].prefix(length), as: UTF8.self), resource: resource,
             isRelease: index == words.count - 1 || words.last == [UInt8]("quietly".utf8))

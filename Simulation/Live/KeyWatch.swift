@@ -6,8 +6,17 @@ internal import RedlockSimulation
 final class KeyWatch: Sendable {
     /// The time between two probes, in nanoseconds.
     static let period: Int64 = 20_000_000
-    /// How many probes pass between two readings of the expiries.
+    /// How many probes pass between two checks of the expiries.
     private static let expiryPeriod = 25
+    /// Returns the value and the PTTL of each key. Some libraries keep a lock in a hash or a sorted set, whose type stands for the value.
+    private static let readScript = """
+        local found = {}
+        for index, key in ipairs(KEYS) do
+            local value = redis.pcall('get', key)
+            found[index] = {type(value) == 'table' and redis.call('type', key).ok or value or '', redis.call('pttl', key)}
+        end
+        return found
+        """
 
     private let node: LiveNode
     private let options: SimulationOptions
@@ -42,27 +51,32 @@ final class KeyWatch: Sendable {
     private func watch() {
         var client: (BlockingClient, port: UInt16)?
         var known = Array(repeating: "", count: options.resources)
-        let keys = (0..<options.resources).map(LiveKeys.key)
+        var finder = KeyFinder()
         var count = 0
         while !isStopped.withLock({ $0 }) {
             let start = MachineClock.now()
             let port = node.port
             if client?.port != port { client = (try? BlockingClient(port: port)).map { ($0, port) } }
             if keepsBusy { _ = client?.0.command("SET", "redlock-live-busy", "1", "PX", "1000") }
+            if options.lock == .adapter, let connection = client?.0 { finder.search(on: connection) }
+            let keys = (0..<options.resources).map(finder.key)
             let from = MachineClock.now()
-            let answer = client?.0.command(["MGET"] + keys)
+            let answer = client?.0.command(["EVAL", Self.readScript, "\(keys.count)"] + keys)
             let to = MachineClock.now()
             switch answer {
-            case .array(let values) where values.count == keys.count:
-                let before = known
-                record(values, known: &known, at: from)
-                history.recordProbe(LiveHistory.Probe(from: from, to: to), of: node.index)
+            case .array(let pairs) where pairs.count == keys.count:
                 count += 1
-                // Another library may set the expiry of a new key a moment too late.
-                let hasNewKeys = options.lock == .adapter && options.scripted && known != before
-                if hasNewKeys || count % Self.expiryPeriod == 0, let connection = client?.0 {
-                    checkExpiries(connection, values: values)
+                for case (let resource, .array(let pair)) in pairs.enumerated() {
+                    guard case .string(let value) = pair.first, case .integer(let left) = pair.last else { continue }
+                    record(value, of: resource, known: &known[resource], at: from)
+                    if count % Self.expiryPeriod == 0 { checkExpiry(left, of: resource, value: value) }
+                    guard options.scripted else { continue }
+                    history.add(
+                        LiveRecord(
+                            .expiry(node: node.index, resource: resource, key: keys[resource], milliseconds: left),
+                            at: to))
                 }
+                history.recordProbe(LiveHistory.Probe(from: from, to: to), of: node.index)
             case nil: client = nil
             // Usually the node is loading its data. Nothing was seen.
             default: break
@@ -71,37 +85,21 @@ final class KeyWatch: Sendable {
         }
     }
 
-    private func record(_ values: [BlockingClient.Answer], known: inout [String], at time: Int64) {
-        for (resource, value) in values.enumerated() {
-            var ownerID = ""
-            if case .string(let text) = value { ownerID = LiveKeys.ownerID(in: text) }
-            guard ownerID != known[resource] else { continue }
-            known[resource] = ownerID
-            history.add(LiveRecord(.key(node: node.index, resource: resource, ownerID: ownerID), at: time))
-        }
+    private func record(_ value: String, of resource: Int, known: inout String, at time: Int64) {
+        let ownerID = LiveKeys.ownerID(in: value)
+        guard ownerID != known else { return }
+        known = ownerID
+        history.add(LiveRecord(.key(node: node.index, resource: resource, ownerID: ownerID), at: time))
     }
 
-    /// Checks that every key expires, and not later than the library sets it.
-    private func checkExpiries(_ client: BlockingClient, values: [BlockingClient.Answer]) {
-        for case (let resource, .string(let value)) in values.enumerated() {
-            let key = LiveKeys.key(of: resource)
-            // The time may be that of a later key, unless the value is still the same.
-            guard case .integer(let left) = client.command("PTTL", key),
-                case .string(value) = client.command("GET", key)
-            else { continue }
-            if options.lock == .adapter {
-                history.add(
-                    LiveRecord(
-                        .expiry(node: node.index, resource: resource, milliseconds: left), at: MachineClock.now()))
-            }
-            // A clock that is set back makes every key live longer.
-            let isTooLong = left > LiveKeys.longestLife(of: value, options) / 1_000_000 && !node.clockWasSetBack
-            if left == -1 || isTooLong {
-                history.add(
-                    LiveRecord(
-                        .strangeExpiry(node: node.index, resource: resource, milliseconds: left),
-                        at: MachineClock.now()))
-            }
-        }
+    /// Checks that the key expires, and not later than the library sets it.
+    private func checkExpiry(_ milliseconds: Int64, of resource: Int, value: String) {
+        // A clock that is set back makes every key live longer.
+        let isTooLong = milliseconds > LiveKeys.longestLife(of: value, options) / 1_000_000 && !node.clockWasSetBack
+        guard milliseconds == -1 || isTooLong else { return }
+        history.add(
+            LiveRecord(
+                .strangeExpiry(node: node.index, resource: resource, milliseconds: milliseconds), at: MachineClock.now()
+            ))
     }
 }

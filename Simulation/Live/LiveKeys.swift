@@ -3,7 +3,17 @@ internal import RedlockSimulation
 
 /// The names of the resources of a live run, and their keys on the nodes.
 enum LiveKeys {
-    static func key(of resource: Int) -> String { "redlock:live:\(resource)" }
+    private static let stem = "redlock:live:"
+    /// For KEYS: matches every key that contains the name of a resource.
+    static let pattern = "*\(stem)*"
+
+    static func key(of resource: Int) -> String { "\(stem)\(resource)" }
+
+    /// The resource whose name this key contains.
+    static func resource(in key: String) -> Int? {
+        key.ranges(of: stem).last.flatMap { Int(key[$0.upperBound...].prefix(while: \.isNumber)) }
+    }
+
     static func counterKey(of resource: Int) -> String {
         String(decoding: Command.counterKey(of: [UInt8](key(of: resource).utf8)), as: UTF8.self)
     }

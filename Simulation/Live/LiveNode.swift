@@ -308,6 +308,12 @@ final class LiveNode: @unchecked Sendable {
         current.command("DEL", LiveKeys.key(of: resource))
     }
 
+    /// Deletes whatever another library keeps under the name of a resource.
+    func deleteKeys(naming resource: Int) {
+        guard case .array(let keys) = current.command("KEYS", LiveKeys.pattern) else { return }
+        for case .string(let key) in keys where LiveKeys.resource(in: key) == resource { current.command("DEL", key) }
+    }
+
     /// The URL for a client of the node, through a proxy on this port.
     func url(through port: UInt16, usesTLS: Bool) -> String {
         if let store = server as? LiveStore { return store.url(through: port) }

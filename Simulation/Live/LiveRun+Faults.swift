@@ -144,7 +144,12 @@ extension LiveRun {
         case .delete:
             onNodes(of: fault) { node in
                 self.recordKeyLoss(of: node.index, isSeen: false)
-                node.deleteKey(of: Int(fault.amount) % self.options.resources)
+                let resource = Int(fault.amount) % self.options.resources
+                if self.options.lock == .adapter {
+                    node.deleteKeys(naming: resource)
+                } else {
+                    node.deleteKey(of: resource)
+                }
                 // A late deletion would hit the key of the next holder.
                 self.recordLateness(fault.at)
             }

@@ -71,7 +71,7 @@ package struct ConformanceCheck: Sendable {
             guard let mistake = try rule.judge(Evidence(run)) else {
                 return Finding(rule.isRequired ? .passed : .survived)
             }
-            return Finding(rule.isRequired ? .failed : .notSurvived, mistake)
+            return Finding(rule.isRequired ? .failed : .notSurvived, mistake.reason, at: mistake.place)
         } catch let finding as Finding {
             return finding
         }

@@ -3,18 +3,26 @@ internal import RedlockSimulation
 /// What the clients and the nodes have shown in the run of a ``Rule``. Clients and locks count from 1, as in its script. Times are nanoseconds
 /// since the start.
 struct Evidence {
+    /// A grant or a renewal.
+    struct Promise {
+        let madeAt: Int64
+        let validUntil: Int64
+    }
+
     struct Request {
         let client: Int
+        let worker: Int
         let lock: Int
         let askedAt: Int64
-        var grantedAt: Int64?
+        var promises: [Promise] = []
         var refusedAt: Int64?
         /// Whether it was refused because of another holder, and not with an error.
         var wasBusy = false
-        /// The end of validity that the library has named last.
-        var validUntil: Int64 = 0
-        var wasRenewed = false
         var lostAt: Int64?
+
+        var grantedAt: Int64? { promises.first?.madeAt }
+        /// The end of validity that the library has named last.
+        var validUntil: Int64 { promises.last?.validUntil ?? 0 }
 
         /// False for a library that renews in the background, and only reports losses.
         var namesValidity: Bool { validUntil < AdapterLease.longestValidity.nanoseconds }
@@ -31,9 +39,27 @@ struct Evidence {
         var firstExpiry: Int64?
     }
 
+    /// One reading of a key's PTTL.
+    private struct Expiry {
+        let node: Int
+        let lock: Int
+        let key: String
+        let seenAt: Int64
+        let milliseconds: Int64
+
+        var isNever: Bool { milliseconds == -1 }
+        /// The latest time at which the key can be due to expire.
+        var time: Int64 { isNever ? .max : seenAt + min(milliseconds, Int64(Int32.max)) * Format.millisecond }
+    }
+
+    /// When the keys are read after a promise. A reading that was under way during the promise has ended by then.
+    private static let readingWindow = 300 * Format.millisecond...800 * Format.millisecond
+    /// For the rounding of times to milliseconds, and for the slewing of the wall clock.
+    private static let expiryTolerance = 10 * Format.millisecond
+
     private(set) var requests: [Request] = []
     private var keys: [Key] = []
-    private(set) var hasKeyWithoutExpiry = false
+    private var expiries: [Expiry] = []
     let options: SimulationOptions
     let measurements: Measurements
     let end: Int64
@@ -54,11 +80,15 @@ struct Evidence {
                     keys[last].until = min(keys[last].until, time)
                 }
                 if !ownerID.isEmpty { keys.append(Key(node: node, lock: resource + 1, from: time)) }
-            case .strangeExpiry(_, _, let milliseconds) where milliseconds < 0: hasKeyWithoutExpiry = true
-            case .expiry(let node, let resource, let milliseconds):
-                guard let last = lastKey(of: resource, on: node), keys[last].firstExpiry == nil else { continue }
-                keys[last].firstExpiry =
-                    record.at - result.start + min(milliseconds, Int64(Int32.max)) * Format.millisecond
+            case .expiry(let node, let resource, let key, let milliseconds):
+                let expiry = Expiry(
+                    node: node, lock: resource + 1, key: key, seenAt: record.at - result.start,
+                    milliseconds: milliseconds)
+                expiries.append(expiry)
+                guard !expiry.isNever, let last = lastKey(of: resource, on: node), keys[last].firstExpiry == nil else {
+                    continue
+                }
+                keys[last].firstExpiry = expiry.time
             default: break
             }
         }
@@ -71,21 +101,47 @@ struct Evidence {
     private mutating func add(_ report: ClientReport, of client: Int, start: Int64) {
         let time = report.at - start
         let lock = report.resource + 1
-        if report.kind == .asked { requests.append(Request(client: client, lock: lock, askedAt: time)) }
-        guard let index = requests.lastIndex(where: { $0.client == client && $0.lock == lock }) else { return }
+        if report.kind == .asked {
+            requests.append(Request(client: client, worker: report.worker, lock: lock, askedAt: time))
+        }
+        guard let index = requests.lastIndex(where: { $0.client == client && $0.worker == report.worker }) else {
+            return
+        }
         switch report.kind {
-        case .granted:
-            requests[index].grantedAt = time
-            requests[index].validUntil = report.value - start
-        case .extended:
-            requests[index].wasRenewed = true
-            requests[index].validUntil = report.value - start
+        case .granted, .extended:
+            requests[index].promises.append(Promise(madeAt: time, validUntil: report.value - start))
         case .refused:
             requests[index].refusedAt = time
             requests[index].wasBusy = !report.isFailure
         case .lost: requests[index].lostAt = time
         default: break
         }
+    }
+}
+
+// MARK: - Observations
+
+extension Evidence {
+    func grantTimes(of lock: Int) -> [Int64] { requests.filter { $0.lock == lock }.compactMap(\.grantedAt).sorted() }
+
+    /// The first time that a lock had two holders, if any.
+    func overlap(_ reason: String) -> Mistake? {
+        guard let time = measurements.overlaps.first?.lowerBound else { return nil }
+        // An overlap begins with the grant to the second holder.
+        return Mistake(reason, lock: requests.first { $0.grantedAt == time }?.lock ?? 1, at: time)
+    }
+
+    /// The first reading of a lock's key without an expiry. A counter that was watched until the real key appeared does not count.
+    var keyWithoutExpiry: Finding.Place? {
+        let expiring = Set(expiries.filter { $0.milliseconds >= 0 }.map(\.key))
+        let found = expiries.first { $0.isNever && (expiring.isEmpty || expiring.contains($0.key)) }
+        return found.map { Finding.Place(lock: $0.lock, time: $0.seenAt) }
+    }
+
+    /// Whether the expiry of lock 1 has moved by more than a stall can explain, before this time.
+    func showsRenewal(before time: Int64) -> Bool {
+        let times = expiries.filter { $0.lock == 1 && $0.seenAt < time && $0.milliseconds >= 0 }.map(\.time)
+        return times.contains { $0 > times[0] + Format.second / 2 }
     }
 }
 
@@ -134,10 +190,27 @@ extension Evidence {
     func requireVisibleKeys() throws {
         guard !keys.isEmpty else {
             throw Finding(
-                .notApplicable,
-                "the library stores no string under exactly the given `key`; if it adds a prefix, let the adapter turn that off"
-            )
+                .inconclusive,
+                "no key in database 0 contains the name of the lock; let the adapter turn off any hashing of names")
         }
+    }
+
+    func requireValidity(of request: Request) throws {
+        guard request.namesValidity else { throw Finding(.notApplicable, "the adapter reports no valid_until_ms") }
+    }
+
+    /// By how much a promise outlasts the keys of a quorum. Nil if it does not, or if the lease or the run has ended right after it.
+    ///
+    /// Each reading is an upper bound of the expiry, so a slow machine cannot cause an excess.
+    func excess(of promise: Promise, in request: Request) throws -> Int64? {
+        guard promise.madeAt + Self.readingWindow.upperBound < min(request.heldUntil, end) else { return nil }
+        let readings = expiries.filter {
+            $0.lock == request.lock && Self.readingWindow.contains($0.seenAt - promise.madeAt)
+        }
+        let byNode = Dictionary(readings.map { ($0.node, $0.time) }, uniquingKeysWith: min)
+        guard byNode.count == options.nodes else { throw Finding(.inconclusive, "a node did not answer for 0.5 s") }
+        let excess = promise.validUntil - byNode.values.sorted(by: >)[options.quorum - 1]
+        return excess > Self.expiryTolerance ? excess : nil
     }
 
     func keys(of request: Request) -> [Key] { keys.filter { $0.lock == request.lock && $0.until > request.askedAt } }

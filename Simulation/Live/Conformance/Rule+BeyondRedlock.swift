@@ -36,8 +36,10 @@ extension Rule {
             },
             judge: { run in
                 let holder = try run.grant(to: 1, by: 0.9)
-                guard run.measurements.overlapTime <= run.tolerance else { return "two clients held the lock" }
-                return holder.heldUntil < run.end ? "the holder lost its lock" : nil
+                guard run.measurements.overlapTime <= run.tolerance else {
+                    return run.overlap("two clients held the lock")
+                }
+                return holder.heldUntil < run.end ? Mistake("the holder lost its lock", at: holder.heldUntil) : nil
             })
     }
 }

@@ -4,10 +4,11 @@ internal import RedlockSimulation
 // Many libraries connect at their first request. So where timing matters, a client begins by taking another lock.
 
 extension Rule {
-    static let required = [
-        exclusion, release, releaseOwner, renewalOwner, atomicExpiry, majority, validity, cleanup, lostKey, cutOff,
-        minority("dead", verb: "kill"), minority("silent", verb: "pause"),
-    ]
+    static let required =
+        [
+            exclusion, release, releaseOwner, renewalOwner, atomicExpiry, majority, validity, cleanup, lostKey, cutOff,
+            minority("dead", verb: "kill"), minority("silent", verb: "pause"),
+        ] + pitfalls
 
     private static func race(forLock lock: Int) -> String {
         (1...3).map { "at \(lock - 1)s client \($0) acquires lock \(lock)\nat \(lock - 1).7s client \($0) releases\n" }
@@ -30,7 +31,7 @@ extension Rule {
             guard run.requests.contains(where: { $0.grantedAt != nil }) else {
                 throw Finding(.inconclusive, "no lock was granted")
             }
-            return run.measurements.overlaps.isEmpty ? nil : "two clients held the lock at once, without any fault"
+            return run.overlap("two clients held the lock at once, without any fault")
         })
 
     private static let release = Rule(
@@ -47,11 +48,12 @@ extension Rule {
         },
         judge: { run in
             try run.grant(to: 1, by: 0.9)
-            return try run.isBusy(for: 2) ? "the lock was still taken 2 s after its release" : nil
+            return try run.isBusy(for: 2)
+                ? Mistake("the lock was still taken 2 s after its release", at: 3 * Format.second) : nil
         })
 
     private static let releaseOwner = Rule(
-        name: "release-owner", summary: "a release must check the key's random value and delete the key in one script",
+        name: "release-owner", summary: "a release must check the random value and delete the key in one script",
         script: { nodes in
             """
             nodes \(nodes.count)
@@ -87,9 +89,13 @@ extension Rule {
                 "after its lease had expired", "while its lease looked valid", "while the lock changed hands",
             ]
             for (lock, moment) in zip(1..., moments) {
-                let successors = run.requests.filter { $0.lock == lock && $0.client > 1 && $0.grantedAt != nil }
-                if successors.count == 2 { return "client 1 released \(moment), and deleted the key of client 2" }
+                let successors = run.requests.filter { $0.lock == lock && $0.client > 1 }.compactMap(\.grantedAt)
+                guard successors.count == 2 else { continue }
+                return Mistake(
+                    "client 1 released \(moment), and deleted the key of client 2", lock: lock, at: successors[1])
             }
+            try run.requireVisibleKeys()
+            try run.grant(to: 2, lock: 2, by: 7.3)
             return nil
         })
 
@@ -112,14 +118,16 @@ extension Rule {
             """
         },
         judge: { run in
-            let first = try run.grant(to: 1, by: 1)
-            guard first.wasRenewed || !first.namesValidity else {
+            try run.grant(to: 1, by: 1)
+            try run.requireVisibleKeys()
+            guard run.showsRenewal(before: 4_700 * Format.millisecond) else {
                 throw Finding(.notApplicable, "the library did not renew within three quarters of the TTL")
             }
-            try run.requireVisibleKeys()
             try run.grant(to: 2, by: 5.5)
             return try run.isBlockedByOldKey(3)
-                ? "the key of client 2 outlived its TTL, after client 1 had renewed a lock that it had lost" : nil
+                ? Mistake(
+                    "the key of client 2 outlived its TTL, after client 1 had renewed a lock that it had lost",
+                    at: run.request(of: 3).askedAt) : nil
         })
 
     /// Client 1 dies before it gets any reply. Client 3 is so far away that a gap between two of its commands shows on the nodes.
@@ -143,11 +151,19 @@ extension Rule {
             """
         },
         judge: { run in
-            if run.hasKeyWithoutExpiry {
-                return "a node had the key without an expiry, so a crash would leave it for ever"
+            if let place = run.keyWithoutExpiry {
+                return Mistake(
+                    "a node had the key without an expiry, so a crash would leave it forever", lock: place.lock,
+                    at: place.time)
             }
             try run.grant(to: 1, lock: 2, by: 0.9)
-            return try run.isBlockedByOldKey(2) ? "the key of a client that died while acquiring outlived its TTL" : nil
+            if try run.isBlockedByOldKey(2) {
+                return Mistake(
+                    "the key of a client that died while acquiring outlived its TTL", at: try run.request(of: 2).askedAt
+                )
+            }
+            try run.requireVisibleKeys()
+            return nil
         })
 
     /// It rounds the number of nodes up to an even one, on which half differs from a majority.
@@ -167,8 +183,10 @@ extension Rule {
         },
         judge: { run in
             try run.grant(to: 1, lock: 2, by: 0.9)
-            return try run.request(of: 1).grantedAt.map { _ in
-                "in a run with \(run.options.nodes) nodes, the lock was granted while half of them were down"
+            return try run.request(of: 1).grantedAt.map {
+                Mistake(
+                    "in a run with \(run.options.nodes) nodes, the lock was granted while half of them were down",
+                    at: $0)
             }
         })
 
@@ -188,16 +206,18 @@ extension Rule {
             """
         },
         judge: { run in
-            guard try run.grant(to: 1, lock: 4, by: 0.9).namesValidity else {
-                throw Finding(.notApplicable, "the adapter reports no valid_until_ms")
-            }
+            try run.requireValidity(of: run.grant(to: 1, lock: 4, by: 0.9))
             try run.requireVisibleKeys()
-            let excesses = run.requests.filter { $0.lock <= 3 && $0.grantedAt != nil }.compactMap { request in
-                let expiries = run.keys(of: request).map(\.until).sorted(by: >)
-                return expiries.dropFirst(run.options.quorum - 1).first.map { request.validUntil - $0 }
+            for request in run.requests where request.lock <= 3 && request.grantedAt != nil {
+                let expiry = run.keys(of: request).map(\.until).sorted(by: >).dropFirst(run.options.quorum - 1).first
+                guard let expiry, case let excess = request.validUntil - expiry, excess > run.tolerance else {
+                    continue
+                }
+                return Mistake(
+                    "a lease that was granted slowly ended \(Format.measured(excess)) after its keys had expired",
+                    lock: request.lock, at: expiry)
             }
-            guard let excess = excesses.max(), excess > run.tolerance else { return nil }
-            return "a lease that was granted slowly ended \(Format.measured(excess)) after its keys had expired"
+            return nil
         })
 
     private static func slowGrant(to client: Int, from nodes: String, lateBy milliseconds: Int) -> String {
@@ -240,7 +260,9 @@ extension Rule {
                     $0.node < run.options.nodes - run.options.quorum && $0.until == .max
                 }
                 if let left {
-                    return "client \(request.client) did not get the lock, and left its key on \(node: left.node)"
+                    return Mistake(
+                        "client \(request.client) did not get the lock, and left its key on \(node: left.node)",
+                        lock: left.lock, at: left.from)
                 }
             }
             return nil
@@ -264,7 +286,9 @@ extension Rule {
             try run.requireVisibleKeys()
             try run.grant(to: 2, by: 2)
             return first.heldUntil > 7 * Format.second
-                ? "client 1 still relied on its lock a whole TTL after client 2 had taken it" : nil
+                ? Mistake(
+                    "client 1 still relied on its lock a whole TTL after client 2 had taken it", at: 7 * Format.second)
+                : nil
         })
 
     private static let cutOff = Rule(
@@ -285,7 +309,9 @@ extension Rule {
             try run.grant(to: 2, by: 8.5)
             let overlap = run.measurements.overlapTime
             return overlap > run.tolerance
-                ? "client 1 was cut off from a majority, and held the lock together with client 2 for \(Format.measured(overlap))"
+                ? run.overlap(
+                    "client 1 was cut off from a majority, and held the lock together with client 2 for \(Format.measured(overlap))"
+                )
                 : nil
         })
 
@@ -311,9 +337,11 @@ extension Rule {
                 try run.grant(to: 1, lock: 2, by: 0.9)
                 let request = try run.request(of: 1)
                 guard request.grantedAt == nil else { return nil }
-                return request.refusedAt == nil
+                let reason =
+                    request.refusedAt == nil
                     ? "a request for a free lock got no answer in \(Format.measured(run.end - request.askedAt))"
                     : "a request for a free lock was answered with `\(request.wasBusy ? "busy" : "failed")`"
+                return Mistake(reason, at: request.askedAt)
             })
     }
 }

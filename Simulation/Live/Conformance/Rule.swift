@@ -14,8 +14,8 @@ package struct Rule: Sendable {
     var fewestNodes = 1
     /// The run, in the run language.
     let script: @Sendable (NodeCount) -> String
-    /// Returns what the library has done wrong, as a clause; nil if nothing. It throws a ``Finding`` if it cannot tell.
-    let judge: @Sendable (Evidence) throws -> String?
+    /// Returns what the library has done wrong; nil if nothing. It throws a ``Finding`` if it cannot tell.
+    let judge: @Sendable (Evidence) throws -> Mistake?
 
     package static let all = required + beyondRedlock
 }
@@ -31,6 +31,18 @@ struct NodeCount {
     var majority: String { "\(count - quorum + 1)-\(count)" }
 }
 
+/// What a library has done wrong, and where the timeline shows it.
+struct Mistake {
+    /// A clause.
+    let reason: String
+    let place: Finding.Place
+
+    init(_ reason: String, lock: Int = 1, at time: Int64) {
+        self.reason = reason
+        place = Finding.Place(lock: lock, time: time)
+    }
+}
+
 /// The result of one rule.
 package struct Finding: Error {
     package enum Result: String, Sendable {
@@ -39,11 +51,20 @@ package struct Finding: Error {
         case notApplicable = "not applicable"
     }
 
+    struct Place {
+        /// Counts from 1.
+        let lock: Int
+        /// In nanoseconds since the start.
+        let time: Int64
+    }
+
     package let result: Result
     /// What the library has done, or why there is no answer, as a clause.
     package let reason: String?
+    var place: Place?
 
-    init(_ result: Result, _ reason: String? = nil) {
+    init(_ result: Result, _ reason: String? = nil, at place: Place? = nil) {
+        self.place = place
         self.result = result
         self.reason = reason
     }

@@ -22,9 +22,9 @@ struct ConformanceTests {
 
     @Test(
         "A lock with a planted bug fails that rule", .slowInCI("it needs Python, and 10 s for each rule"),
-        arguments: required)
-    func plantedBug(rule: String) async throws {
-        let arguments = "--client '\(Self.lock) \(rule)' --nodes 3 \(rule)"
+        arguments: required.map { ($0, " lock:") } + Rule.pitfalls.map { ($0.name, "") })
+    func plantedBug(rule: String, prefix: String) async throws {
+        let arguments = "--client '\(Self.lock) \(rule)\(prefix)' --nodes 3 \(rule)"
         let outcome = try await check(arguments, in: Simulator())
         #expect(outcome.status == .exited(1), "\(outcome.text)")
         #expect(outcome.text.contains("To repeat: redlock-sim check \(arguments)"))
@@ -32,7 +32,7 @@ struct ConformanceTests {
 
     @Test(
         "A correct lock and this library pass all required rules", .slowInCI("it needs Python, and a minute"),
-        arguments: ["--client '\(lock)'", ""])
+        arguments: ["--client '\(lock) none lock:'", ""])
     func correctLock(client: String) async throws {
         let outcome = try await check("\(client) \(Self.required.joined(separator: " "))", in: Simulator())
         #expect(outcome.text.contains("\(Self.required.count) passed, 0 failed"), "\(outcome.text)")
@@ -76,7 +76,19 @@ struct ConformanceTests {
             verdict: LiveVerdict(), schedule: FaultSchedule(seed: 1), notes: [], leaks: [],
             lateness: milliseconds * Format.millisecond,
             isInterrupted: false, records: [], start: 0)
-        let rule = Rule(name: "", summary: "", script: { _ in "" }, judge: { _ in "a mistake" })
+        let rule = Rule(name: "", summary: "", script: { _ in "" }, judge: { _ in Mistake("a mistake", at: 0) })
         #expect(try ConformanceCheck.judge(run, by: rule).result == result)
+    }
+
+    @Test("A rule that cannot see the keys is inconclusive", .slowInCI("it needs Python"))
+    func hiddenKeys() async throws {
+        let outcome = try await Simulator()("check --client '\(Self.lock) hashed-keys' --nodes 1 atomic-expiry")
+        #expect(outcome.status == .exited(2), "\(outcome.text)")
+    }
+
+    @Test("The help lists the rules")
+    func help() async throws {
+        let text = try await Simulator()("help check").text
+        #expect(Rule.all.allSatisfy { text.contains($0.name) })
     }
 }

@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
-"""An adapter with a plain Redlock inside. The argument names the rule of `redlock-sim check` that it breaks, if any."""
-import json, os, random, socket, sys, threading, time
+"""An adapter with a plain Redlock inside. The arguments name the rule of `redlock-sim check` that it breaks, and a key prefix."""
+import hashlib, json, os, random, socket, sys, threading, time
 from concurrent.futures import ThreadPoolExecutor
 
-BUG = sys.argv[1] if len(sys.argv) > 1 else None
+BUG, PREFIX = (sys.argv[1:] + ["", ""])[:2]
 PORTS = [int(url.rsplit(":", 1)[1]) for url in os.environ["REDLOCK_NODES"].split(",")]
 QUORUM = (len(PORTS) + 1) // 2 if BUG == "majority" else len(PORTS) if BUG == "dead-minority" else len(PORTS) // 2 + 1
 TIMEOUT = None if BUG == "silent-minority" else 0.5
 IF_OWNER = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call(ARGV[2], KEYS[1], unpack(ARGV, 3))"
+SET = "return redis.call('set', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])"
 released = {}
 
 
@@ -20,7 +21,8 @@ def call(port, *words):
     try:
         with socket.create_connection(("127.0.0.1", port), TIMEOUT) as node:
             node.sendall((f"*{len(words)}\r\n" + "".join(f"${len(str(word))}\r\n{word}\r\n" for word in words)).encode())
-            return node.recv(99) in (b"+OK\r\n", b":1\r\n")
+            reply = node.recv(99)
+            return reply in (b"+OK\r\n", b":1\r\n") or BUG == "error-reply" and reply[:1] == b"-"
     except OSError:
         return None
 
@@ -33,6 +35,8 @@ def on_all(action, *arguments):
 def set_key(port, key, owner, ttl):
     if BUG == "exclusion":
         return not call(port, "EXISTS", key) and call(port, "SET", key, owner, "PX", ttl)
+    if BUG == "after-restart":
+        return call(port, "EVALSHA", hashlib.sha1(SET.encode()).hexdigest(), 1, key, owner, ttl)
     if BUG == "atomic-expiry":
         return call(port, "SETNX", key, owner) and call(port, "PEXPIRE", key, ttl)
     return call(port, "SET", key, owner, "NX", "PX", ttl)
@@ -48,7 +52,7 @@ def end(start, ttl):
 
 def acquire(key, ttl, deadline):
     while True:
-        start, owner = time.time(), os.urandom(20).hex()
+        start, owner = time.time(), os.getpid() if BUG == "unique-owner" else os.urandom(20).hex()
         if on_all(set_key, key, owner, ttl).count(True) >= QUORUM:
             return owner, end(time.time() if BUG == "validity" else start, ttl)
         if BUG != "cleanup":
@@ -59,21 +63,24 @@ def acquire(key, ttl, deadline):
 
 
 def hold(op, id, key, ttl_ms, wait_ms, renew):
+    key = hashlib.sha1(key.encode()).hexdigest() if BUG == "hashed-keys" else PREFIX + key
     owner, valid_until = acquire(key, ttl_ms, time.time() + wait_ms / 1000)
     if not owner:
         return say("busy", id=id)
     say("granted", id=id, valid_until_ms=valid_until)
     successes = {"lost-key": (True, False), "cut-off": (True, None)}.get(BUG, (True,))
+    expire = "EXPIRE" if BUG == "after-crash" else "PEXPIRE"
     while not released[id].wait(ttl_ms / 3000 if renew else None):
         start = time.time()
-        if sum(vote in successes for vote in on_all(as_owner, BUG != "renewal-owner", owner, "PEXPIRE", key, ttl_ms)) < QUORUM:
+        if sum(vote in successes for vote in on_all(as_owner, BUG != "renewal-owner", owner, expire, key, ttl_ms)) < QUORUM:
             say("lost", id=id)
             break
-        say("renewed", id=id, valid_until_ms=end(start, ttl_ms))
+        say("renewed", id=id, valid_until_ms=end(start, ttl_ms * 1.02 if BUG == "lease-end" else ttl_ms))
     if BUG != "release":
         on_all(as_owner, BUG != "release-owner", owner, "DEL", key)
 
 
+on_all(call, "SCRIPT", "LOAD", SET)
 for line in sys.stdin:
     message = json.loads(line)
     if message["op"] == "ping":

@@ -20,8 +20,8 @@ def end(start, ttl_ms):
 
 
 def hold(op, id, key, ttl_ms, wait_ms, renew):
-    # pottery puts "redlock:" before each key, and allows only three extensions by default.
-    lock = Redlock(key=key.removeprefix("redlock:"), masters=servers, auto_release_time=ttl_ms / 1000,
+    # pottery allows only three extensions by default.
+    lock = Redlock(key=key, masters=servers, auto_release_time=ttl_ms / 1000,
                    num_extensions=sys.maxsize, raise_on_redis_errors=True)
     try:
         if not (lock.acquire(timeout=wait_ms / 1000) if wait_ms else lock.acquire(blocking=False)):
