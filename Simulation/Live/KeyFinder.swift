@@ -1,30 +1,33 @@
 internal import RedlockServers
 
-/// Finds the keys under which another library keeps its locks on one node.
+/// Finds the keys under which another library keeps its locks.
 ///
-/// Most libraries put a prefix before the name, and some keep a counter or a queue beside the lock. The servers are private, so *the key
-/// of a lock is the shortest one that has contained its name, and keys with an expiry come first.*
+/// Most libraries put a prefix before the name, and some keep a counter beside the lock. The servers are private, so *of the keys that
+/// contain a lock's name, the first to disappear is the lock*, and all other locks have keys of the same form. Until then, the shortest is watched.
 struct KeyFinder {
-    private struct Candidate {
-        let key: String
-        let hasExpiry: Bool
+    /// The key of any one lock.
+    private var example: String
+    private var isCertain: Bool
+    /// The keys that the last search has found, shortest first.
+    private var present: [String] = []
 
-        func isBetter(than other: Candidate) -> Bool {
-            hasExpiry == other.hasExpiry ? key.count < other.key.count : hasExpiry
-        }
+    /// - Parameter example: The key of a lock, if an earlier run has shown it.
+    init(example: String?) {
+        self.example = example ?? LiveKeys.key(of: 0)
+        isCertain = example != nil
     }
 
-    private var best: [Int: Candidate] = [:]
-
-    func key(of resource: Int) -> String { best[resource]?.key ?? LiveKeys.key(of: resource) }
+    func key(of resource: Int) -> String {
+        example.replacing(LiveKeys.key(of: LiveKeys.resource(in: example) ?? 0), with: LiveKeys.key(of: resource))
+    }
 
     mutating func search(on client: BlockingClient) {
-        guard case .array(let keys) = client.command("KEYS", LiveKeys.pattern) else { return }
-        for case .string(let key) in keys {
-            guard let resource = LiveKeys.resource(in: key), case .integer(let left) = client.command("PTTL", key)
-            else { continue }
-            let candidate = Candidate(key: key, hasExpiry: left >= 0)
-            if best[resource].map(candidate.isBetter) ?? true { best[resource] = candidate }
-        }
+        guard !isCertain, case .array(let answers) = client.command("KEYS", LiveKeys.pattern) else { return }
+        let gone = present.first { !answers.contains(.string($0)) }
+        present = []
+        for case .string(let key) in answers { present.append(key) }
+        present.sort { $0.count < $1.count }
+        example = gone ?? present.first ?? example
+        isCertain = gone != nil
     }
 }

@@ -35,9 +35,10 @@ final class KeyWatch: Sendable {
         self.history = history
     }
 
-    func start() {
+    /// - Parameter exampleKey: The key of one of the adapter's locks, if it is known.
+    func start(exampleKey: String?) {
         runOnThread { [self] in
-            watch()
+            watch(exampleKey: exampleKey)
             finished.send()
         }
     }
@@ -48,10 +49,10 @@ final class KeyWatch: Sendable {
         finished.wait()
     }
 
-    private func watch() {
+    private func watch(exampleKey: String?) {
         var client: (BlockingClient, port: UInt16)?
         var known = Array(repeating: "", count: options.resources)
-        var finder = KeyFinder()
+        var finder = KeyFinder(example: exampleKey)
         var count = 0
         while !isStopped.withLock({ $0 }) {
             let start = MachineClock.now()

@@ -24,6 +24,8 @@ package final class LiveRun {
         package var program: String
         /// The shell command that starts an ``Adapter``; nil for this library.
         package var adapter: String?
+        /// The key of one of the adapter's locks, if an earlier run has shown it.
+        var exampleKey: String?
         /// Used instead of servers of our own.
         package var cluster: ComposeCluster?
         /// Whether clients connect by TLS. Their proxies end it, so that commands can be checked.
@@ -107,7 +109,7 @@ package final class LiveRun {
         try startClients()
         try checkOffsets()
         watches = nodes.filter(\.isRedis).map { KeyWatch($0, options: options, history: history) }
-        for watch in watches { watch.start() }
+        for watch in watches { watch.start(exampleKey: setup.exampleKey) }
         // A stalled machine delays the steps.
         let stall = try measureStall(during: play)
         lateness.withLock { $0 = max($0, stall) }

@@ -131,18 +131,14 @@ extension Evidence {
         return Mistake(reason, lock: requests.first { $0.grantedAt == time }?.lock ?? 1, at: time)
     }
 
-    /// The first reading of a lock's key without an expiry. A counter that was watched until the real key appeared does not count.
+    /// The key that was watched in the end; nil if no key was seen.
+    var lockKey: String? { keys.last.flatMap { seen in expiries.last { $0.node == seen.node }?.key } }
+
+    /// The first reading of a lock's key without an expiry.
     var keyWithoutExpiry: Finding.Place? {
-        let expiring = Set(expiries.filter { $0.milliseconds >= 0 }.map(\.key))
-        let found = expiries.first { $0.isNever && (expiring.isEmpty || expiring.contains($0.key)) }
-        return found.map { Finding.Place(lock: $0.lock, time: $0.seenAt) }
+        expiries.first(where: \.isNever).map { Finding.Place(lock: $0.lock, time: $0.seenAt) }
     }
 
-    /// Whether the expiry of lock 1 has moved by more than a stall can explain, before this time.
-    func showsRenewal(before time: Int64) -> Bool {
-        let times = expiries.filter { $0.lock == 1 && $0.seenAt < time && $0.milliseconds >= 0 }.map(\.time)
-        return times.contains { $0 > times[0] + Format.second / 2 }
-    }
 }
 
 // MARK: - Questions that throw if the script has missed its situation
@@ -192,6 +188,16 @@ extension Evidence {
             throw Finding(
                 .inconclusive,
                 "no key in database 0 contains the name of the lock; let the adapter turn off any hashing of names")
+        }
+    }
+
+    /// Requires that the expiry of lock 1 has moved before this time, by more than a stall can explain.
+    func requireRenewal(before seconds: Double) throws {
+        try requireVisibleKeys()
+        let times = expiries.filter { $0.lock == 1 && Double($0.seenAt) < seconds * 1e9 && $0.milliseconds >= 0 }.map(
+            \.time)
+        guard times.contains(where: { $0 > times[0] + Format.second / 2 }) else {
+            throw Finding(.notApplicable, "the library did not renew within \(Format.number(seconds)) s")
         }
     }
 

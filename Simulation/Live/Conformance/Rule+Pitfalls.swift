@@ -101,6 +101,9 @@ extension Rule {
                         lock: request.lock, at: promise.madeAt)
                 }
             }
+            guard run.requests.contains(where: { $0.promises.count > 1 }) else {
+                throw Finding(.notApplicable, "the validity of the grants was right, but the library did not renew")
+            }
             return nil
         })
 
@@ -147,7 +150,10 @@ extension Rule {
         },
         judge: { run in
             try run.grant(to: 1, by: 0.9)
-            guard try run.isBlockedByOldKey(2) else { return nil }
+            guard try run.isBlockedByOldKey(2) else {
+                try run.requireRenewal(before: 4.4)
+                return nil
+            }
             return Mistake("the key that client 1 had renewed outlived its TTL", at: try run.request(of: 2).askedAt)
         })
 }

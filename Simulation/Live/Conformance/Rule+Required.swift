@@ -119,10 +119,7 @@ extension Rule {
         },
         judge: { run in
             try run.grant(to: 1, by: 1)
-            try run.requireVisibleKeys()
-            guard run.showsRenewal(before: 4_700 * Format.millisecond) else {
-                throw Finding(.notApplicable, "the library did not renew within three quarters of the TTL")
-            }
+            try run.requireRenewal(before: 4.7)
             try run.grant(to: 2, by: 5.5)
             return try run.isBlockedByOldKey(3)
                 ? Mistake(
@@ -190,7 +187,7 @@ extension Rule {
             }
         })
 
-    /// The library's timeout is not known, so each client gets another delay. A library that refuses all slow grants passes.
+    /// The library's timeout is not known, so each client gets another delay.
     private static let validity = Rule(
         name: "validity", summary: "the validity must subtract the time that the acquire took",
         script: { nodes in
@@ -208,7 +205,9 @@ extension Rule {
         judge: { run in
             try run.requireValidity(of: run.grant(to: 1, lock: 4, by: 0.9))
             try run.requireVisibleKeys()
-            for request in run.requests where request.lock <= 3 && request.grantedAt != nil {
+            let grants = run.requests.filter { $0.lock <= 3 && $0.grantedAt != nil }
+            guard !grants.isEmpty else { throw Finding(.notApplicable, "the library refused every slow grant") }
+            for request in grants {
                 let expiry = run.keys(of: request).map(\.until).sorted(by: >).dropFirst(run.options.quorum - 1).first
                 guard let expiry, case let excess = request.validUntil - expiry, excess > run.tolerance else {
                     continue

@@ -63,6 +63,8 @@ def acquire(key, ttl, deadline):
 
 
 def hold(op, id, key, ttl_ms, wait_ms, renew):
+    if PREFIX:  # A shorter key beside the lock, as a fencing counter may be.
+        threading.Thread(target=on_all, args=(call, "SET", "n:" + key, 1, "EX", 3600), daemon=True).start()
     key = hashlib.sha1(key.encode()).hexdigest() if BUG == "hashed-keys" else PREFIX + key
     owner, valid_until = acquire(key, ttl_ms, time.time() + wait_ms / 1000)
     if not owner:
