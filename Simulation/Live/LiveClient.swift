@@ -139,11 +139,13 @@ final class LiveClient: @unchecked Sendable {
 
     func pause() {
         pauses += 1
+        onRecord(LiveRecord(.clientPaused(true), at: MachineClock.now(), client: index))
         if pauses == 1 { try? process?.signalGroup(SIGSTOP) }
     }
 
     func resume() {
         pauses -= 1
+        onRecord(LiveRecord(.clientPaused(false), at: MachineClock.now(), client: index))
         if pauses == 0 { try? process?.signalGroup(SIGCONT) }
     }
 
@@ -183,10 +185,7 @@ final class LiveClient: @unchecked Sendable {
     /// Waits until the process has ended by itself; returns false if it had to be killed.
     func finish(withinSeconds seconds: Int) -> Bool {
         guard let process else { return true }
-        if pauses > 0 {
-            pauses = 1
-            resume()
-        }
+        while pauses > 0 { resume() }
         let isOrderly = reader.wait(seconds: seconds)
         reap(process)
         return isOrderly

@@ -51,8 +51,10 @@ struct LiveReading {
         self.start = start
         finish = end
         self.wall = wall
-        self.records = records.enumerated().sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }
-            .map(\.element)
+        self.records = records.filter { $0.at <= end }.enumerated().sorted {
+            ($0.element.at, $0.offset) < ($1.element.at, $1.offset)
+        }
+        .map(\.element)
         self.probes = probes
         lives = Array(repeating: 0, count: schedule.options.clients)
         skews = Array(repeating: 0, count: schedule.options.clients)
@@ -117,6 +119,7 @@ struct LiveReading {
         case .clientGone:
             add(.clientEnded(record.client, HistoryRecord.crashed), at: record.at)
             trace.append(TraceRecord(.client, at: at, client: record.client, text: "its process is gone"))
+        case .clientPaused(let isPaused): add(.clientPaused(record.client, isPaused), at: record.at)
         case .attempt(let ownerID, let resource):
             let number = attemptNumbers[ownerID] ?? -1
             latestAttempts[record.client * options.resources + resource] = number
@@ -263,7 +266,7 @@ struct LiveReading {
             verdict.outcome.marks.insert(.extended)
         case .lost:
             verdict.outcome.losses += 1
-            if firstLoss == nil, report.at <= finish {
+            if firstLoss == nil {
                 firstLoss = TraceRecord(.loss, at: moment(report.at), client: id.client, text: report.text)
             }
         case .writeRefused: verdict.outcome.marks.insert(.writeRefusedByCheck)

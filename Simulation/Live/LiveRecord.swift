@@ -4,6 +4,8 @@ struct LiveRecord: Sendable {
         case report(ClientReport)
         /// The process is gone, so its leases no longer count.
         case clientGone
+        /// A pause of the process began or ended.
+        case clientPaused(Bool)
         /// An owner ID was sent to a node for the first time, in a command that is not a release.
         case attempt(ownerID: String, resource: Int)
         /// A command was delivered after its client had closed the connection.

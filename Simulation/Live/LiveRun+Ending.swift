@@ -4,13 +4,14 @@ internal import RedlockSimulation
 // The end of a run, after the last fault: all processes end in order, and no key is left.
 
 extension LiveRun {
-    func stopClients() throws {
+    /// - Parameter end: When the run has ended. The checker reads no later record.
+    func stopClients(at end: Int64) {
         if let note = usage.end(with: usages()) { notes.append(note) }
         for client in clients { client.proxy.heal() }
         for client in clients { client.beginStop() }
         let seconds = 30 + Int((options.wait + options.ttl + options.nodeTimeout * 4) / 1_000_000_000)
         for client in clients where !client.finish(withinSeconds: seconds) {
-            history.add(LiveRecord(.unanswered, at: MachineClock.now(), client: client.index))
+            history.add(LiveRecord(.unanswered, at: end, client: client.index))
         }
     }
 

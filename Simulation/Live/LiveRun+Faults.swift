@@ -30,9 +30,7 @@ extension LiveRun {
             }
         }
         for step in schedule.script { actions.append(Action(at: step.at) { $0.perform(step) }) }
-        // A scenario stops at its end, even if a fault is still in force. A soak waits for the end of all faults.
-        if let fixedLength { actions.append(Action(at: fixedLength) { _ in }) }
-        if options.scripted || options.load != nil { actions.removeAll { $0.at > schedule.endAt } }
+        if let timeLimit { actions.removeAll { $0.at > timeLimit } }
         // At the same time, the end of one fault comes before the beginning of another.
         return actions.enumerated().sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }.map(\.element)
     }

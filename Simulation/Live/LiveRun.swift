@@ -30,7 +30,7 @@ package final class LiveRun {
         package var cluster: ComposeCluster?
         /// Whether clients connect by TLS. Their proxies end it, so that commands can be checked.
         package var usesTLS = false
-        /// Whether a script lasts exactly its duration, and not until its last request and lease are over.
+        /// Whether a script lasts exactly its duration, even if its last request and lease are over earlier.
         package var endsOnTime = false
         /// Called periodically; true ends the run early and in order.
         package var isInterrupted: @Sendable () -> Bool = { false }
@@ -115,9 +115,9 @@ package final class LiveRun {
         lateness.withLock { $0 = max($0, stall) }
         wait(for: nodeQueues + clientQueues)
         if let error = failure.withLock({ $0 }) { throw error }
-        // A run of a fixed length is measured until now, without the requests that the end of the clients cancels.
-        let end = fixedLength.map { min(start + $0, MachineClock.now()) }
-        try stopClients()
+        // The measurements leave out the requests that the end of the clients cancels.
+        let end = timeLimit.map { min(start + $0, MachineClock.now()) }
+        stopClients(at: end ?? MachineClock.now())
         if let error = failure.withLock({ $0 }) { throw error }
         if end == nil, options.lock == .library { drainKeys() }
         for watch in watches { watch.stop() }
@@ -134,8 +134,11 @@ package final class LiveRun {
 
     // MARK: The run
 
-    /// In nanoseconds; nil if the run lasts until the clients have nothing left to do.
-    var fixedLength: Int64? { options.load?.end ?? (setup.endsOnTime ? schedule.endAt : nil) }
+    /// When the run stops at the latest, in nanoseconds. Nil for a soak, which lasts until its locks are granted again.
+    var timeLimit: Int64? {
+        guard options.scripted || options.load != nil else { return nil }
+        return setup.endsOnTime ? schedule.endAt : schedule.stopAt
+    }
 
     private func play() throws {
         start = MachineClock.now() + 50_000_000
@@ -158,8 +161,8 @@ package final class LiveRun {
             actions.removeFirst()
             action.perform(self)
         }
-        guard fixedLength == nil else { return }
-        options.scripted ? try awaitQuiet() : try awaitProgress()
+        guard let timeLimit else { return try awaitProgress() }
+        try awaitEnd(at: start + timeLimit)
     }
 
     func beginWork(of client: LiveClient) {
@@ -181,16 +184,17 @@ package final class LiveRun {
         for queue in queues { queue.sync {} }
     }
 
-    /// Waits until no request is open and every lease is over.
-    private func awaitQuiet() throws {
+    /// Waits until the deadline. A script may end earlier, when no request is open and every lease is over.
+    private func awaitEnd(at deadline: Int64) throws {
         wait(for: nodeQueues + clientQueues)
-        let deadline = start + 2 * schedule.endAt + 30_000_000_000
+        let mayEndEarly = options.load == nil && !setup.endsOnTime
         // The last orders take a moment to become requests.
         var quietSince = MachineClock.now()
-        while MachineClock.now() < min(quietSince + Self.settling, deadline), !isInterrupted {
+        while case let now = MachineClock.now(), now < deadline, !isInterrupted {
+            if !mayEndEarly || !tally.isQuiet(at: now) { quietSince = now }
+            guard now < quietSince + Self.settling else { return }
             try checkProgress()
             MachineClock.sleep(until: deadline)
-            if !tally.isQuiet(at: MachineClock.now()) { quietSince = MachineClock.now() }
         }
     }
 

@@ -61,9 +61,9 @@ package struct FaultSchedule: Hashable, Sendable {
         faults.reduce(0) { max($0, $1.end) }
     }
 
-    /// When a run without a ``Load`` stops. It waits for the end of each fault that has one.
-    var stopAt: Int64 {
-        faults.reduce(endAt) { max($0, $1.duration == Load.forever ? $1.at : $1.end) }
+    /// When the run stops. Without a ``Load``, it waits for the end of each fault that has one.
+    package var stopAt: Int64 {
+        options.load?.end ?? faults.reduce(endAt) { max($0, $1.duration >= Load.forever ? $1.at : $1.end) }
     }
 
     /// The end of the last fault or the last step of a ``Rollout``.

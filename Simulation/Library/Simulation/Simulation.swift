@@ -58,7 +58,7 @@ package struct Simulation {
             for client in 1..<schedule.options.clients { timeline.add(.lifetimeOver, subject: client, at: lifetime) }
         }
         timeline.add(.heal, subject: 0, at: schedule.healAt)
-        timeline.add(.end, subject: 0, at: schedule.options.load?.end ?? schedule.stopAt)
+        timeline.add(.end, subject: 0, at: schedule.stopAt)
     }
 
     /// Runs to the end, and returns the outcome.

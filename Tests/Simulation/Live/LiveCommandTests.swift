@@ -112,4 +112,19 @@ struct LiveCommandTests {
             #expect(folder.names.isEmpty, "\(environment)")
         }
     }
+
+    @Test("the time behind a paused holder counts as time without a grant", arguments: ["run", "live"])
+    func pausedHolder(subcommand: String) async throws {
+        let result = try await Simulator().result(
+            "\(subcommand) --nodes 1 --workload leader --at '3s pause holder for 9s' --duration 7s")
+        #expect(try result.seconds("longest_without_grant") > 2)
+    }
+
+    @Test("a script ends at its duration, even if a client still holds or waits", arguments: ["run", "live"])
+    func duration(subcommand: String) async throws {
+        let result = try await Simulator().result(
+            "\(subcommand) --nodes 1 --at '0s client 1 acquires' --at '1s client 2 acquires wait 1m' --duration 3s")
+        #expect(try result.seconds("duration") == 3)
+        #expect(["grants", "unanswered_requests"].map(result.count) == [1, 1])
+    }
 }
