@@ -17,4 +17,9 @@ enum ExitCode: Int32 {
         let bug: ExitCode = violation.oracle.isLiveness ? .liveness : .safety
         self = violation.isBug ? bug : .inconclusive
     }
+
+    /// The code of several runs: a bug or an unmet expectation comes before an inconclusive result.
+    init(worstOf codes: [ExitCode]) {
+        self = [.safety, .liveness, .inconclusive].first(where: codes.contains) ?? .asExpected
+    }
 }

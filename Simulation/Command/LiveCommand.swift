@@ -59,13 +59,9 @@ enum LiveCommand {
         }
         if result.isInterrupted { Console.say("interrupted; all servers and clients were stopped") }
 
-        if !description.expectations(for: schedule.options.lock).isEmpty, !result.isInterrupted {
-            return RunCommand.report(description.differences(in: result))
-        }
-        guard result.outcome.verdict == .held else { return ExitCode(result.outcome) }
-        guard result.leaks.isEmpty else { return .liveness }
-        let isComplete = !result.isInterrupted && result.verdict.isProgressChecked && result.outcome.grants > 0
-        return isComplete ? .asExpected : .inconclusive
+        let judgement = Judgement(result, of: description)
+        Console.say(judgement.conclusion)
+        return judgement.code
     }
 
     private static func schedule(of description: RunDescription, arguments: Arguments) throws -> FaultSchedule {

@@ -10,11 +10,11 @@ enum LiveScenarioCommand {
 
     private struct Trial: Sendable {
         var verdict: Verdict?
-        /// The results that were not expected.
-        var differences: [String] = []
-        var isUntimely = false
+        var code = ExitCode.inconclusive
+        var reasons: [String] = []
+        /// Whether the run has failed after a late fault, which may be the cause.
+        var isSpoiled = false
         var skippedSteps = 0
-        var error: String?
     }
 
     static func run(_ scenarios: [Scenario], arguments: Arguments) throws -> ExitCode {
@@ -55,15 +55,15 @@ enum LiveScenarioCommand {
                 let result = try LiveRunner.run(
                     scenario.live(stretch: stretch), adapter: adapter, usesTLS: usesTLS, isQuiet: true)
                 guard !result.isInterrupted else { break }
+                let judgement = Judgement(result, of: scenario.description)
                 trial = Trial(
-                    verdict: result.outcome.verdict, differences: scenario.description.differences(in: result),
-                    isUntimely: result.lateness > Scenario.maximumLateness,
+                    verdict: result.outcome.verdict, code: judgement.code, reasons: judgement.reasons,
+                    isSpoiled: judgement.code == .safety && result.lateness > Scenario.maximumLateness,
                     skippedSteps: result.outcome.skippedSteps.count)
             } catch {
-                return Trial(error: "\(error)")
+                return Trial(reasons: ["\(error)"])
             }
-            // A late fault can spoil a run, so a bad result is tried again. A good result stands.
-            if trial.differences.isEmpty || !trial.isUntimely { return trial }
+            if !trial.isSpoiled { return trial }
         }
         return trial
     }
@@ -76,13 +76,13 @@ enum LiveScenarioCommand {
             }
             return (padded + cells.dropFirst(3)).joined(separator: "  ")
         }
-        Console.say(row(["scenario", "simulated", "live", "reproduced"]))
-        var code: ExitCode = scenarios.isEmpty ? .inconclusive : .asExpected
+        Console.say(row(["scenario", "simulated", "live", "as expected"]))
+        var codes: [ExitCode] = scenarios.isEmpty ? [.inconclusive] : []
         for (index, scenario) in scenarios.enumerated() {
             let simulated =
                 scenario.schedule.options.lock == .adapter ? "-" : scenario.schedule.simulate().verdict.rawValue
-            let counted = trials[index].filter { $0.verdict != nil && (!$0.isUntimely || $0.differences.isEmpty) }
-            let good = counted.filter { $0.differences.isEmpty }
+            let counted = trials[index].filter { $0.verdict != nil && !$0.isSpoiled }
+            let good = counted.filter { $0.code == .asExpected }
             let verdicts = Set(counted.compactMap { $0.verdict?.rawValue }).sorted().joined(separator: "/")
             Console.say(
                 row([
@@ -91,15 +91,11 @@ enum LiveScenarioCommand {
                         + (counted.count < times ? " (\(times - counted.count) did not count)" : ""),
                 ]))
             for trial in trials[index] {
-                for difference in trial.differences {
-                    Console.say("    \(trial.isUntimely ? "machine too busy: " : "")\(difference)")
-                }
+                Console.say(trial.reasons.map { "    \(trial.isSpoiled ? "machine too busy: " : "")\($0)" })
                 if trial.skippedSteps > 0 { Console.say("    \(Format.count(trial.skippedSteps, "step")) skipped") }
-                if let error = trial.error { Console.say("    \(error)") }
             }
-            if good.count < counted.count { code = .safety }
-            if counted.isEmpty, code == .asExpected { code = .inconclusive }
+            codes += counted.isEmpty ? [.inconclusive] : counted.map(\.code)
         }
-        return code
+        return ExitCode(worstOf: codes)
     }
 }

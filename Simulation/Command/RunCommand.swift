@@ -36,24 +36,20 @@ enum RunCommand {
         try present(
             RunReport(schedule, outcome: outcome, trace: simulation.trace, command: description.command()),
             arguments: arguments)
-        return description.expectations.isEmpty
-            ? ExitCode(outcome) : report(description.expectations.differences(in: outcome))
-    }
-
-    /// Says whether a run has met its expectations.
-    static func report(_ differences: [String]) -> ExitCode {
-        Console.say(differences.isEmpty ? ["The run ended as expected."] : differences)
-        return differences.isEmpty ? .asExpected : .safety
+        let judgement = Judgement(outcome, of: description)
+        Console.say(judgement.conclusion)
+        return judgement.code
     }
 
     /// Runs several files, and prints only what was not expected.
     private static func check(_ scenarios: [Scenario]) -> ExitCode {
-        let failed = scenarios.map { ($0.name, $0.check($0.schedule.simulate())) }.filter { !$1.isEmpty }
-        for (name, differences) in failed {
-            Console.say([Console.styled("FAILED \(name)", style: .bad)] + differences.map { "  " + $0 })
+        let failed = scenarios.map { ($0.name, Judgement($0.schedule.simulate(), of: $0.description)) }
+            .filter { $1.code != .asExpected }
+        for (name, judgement) in failed {
+            Console.say([Console.styled("FAILED \(name)", style: .bad)] + judgement.reasons.map { "  " + $0 })
         }
         Console.say("\(scenarios.count - failed.count) of \(scenarios.count) runs ended as expected.")
-        return failed.isEmpty ? .asExpected : .safety
+        return ExitCode(worstOf: failed.map { $1.code })
     }
 
     /// Prints a report, and writes the files that were asked for.

@@ -25,4 +25,7 @@ extension Scenario {
     init(named name: String) throws {
         try self.init(name, description: RunDescription(text: #require(Folder.text(of: Self.path(of: name)))))
     }
+
+    /// How an outcome differs from the expected one; empty if it does not.
+    func check(_ outcome: Outcome) -> [String] { description.expectations.differences(in: outcome) }
 }

@@ -16,7 +16,4 @@ package struct Scenario: Sendable {
         self.description = description
         schedule = try description.schedule()
     }
-
-    /// How an outcome differs from the expected one; empty if it does not.
-    package func check(_ outcome: Outcome) -> [String] { description.expectations.differences(in: outcome) }
 }

@@ -127,4 +127,15 @@ struct LiveCommandTests {
         #expect(try result.seconds("duration") == 3)
         #expect(["grants", "unanswered_requests"].map(result.count) == [1, 1])
     }
+
+    @Test("several files exit with the code of the worst run", arguments: ["run", "live"])
+    func severalFiles(subcommand: String) async throws {
+        let simulator = try Simulator()
+        let script = "nodes 1\nclients 2\nduration 4s\nat 0s client 1 acquires\n"
+        try simulator.folder.write(script, to: "one-holder")
+        try simulator.folder.write(script + "at 2s delete node 1\nat 3s client 2 acquires", to: "two-holders")
+        let outcome = try await simulator("\(subcommand) two-holders one-holder")
+        #expect(outcome.status == .exited(2))
+        #expect(outcome.text.contains("while the lease of client 1"), "\(outcome.text)")
+    }
 }
