@@ -43,6 +43,7 @@ enum LiveCommand {
         }
         let cluster = try arguments.value("compose").map { try ComposeCluster(file: $0) }
         if let obstacle = schedule.obstacle { throw UsageError(obstacle) }
+        if cluster == nil { try schedule.requireServers() }
         Console.say(Explanation.lines(schedule))
         if arguments.has("client"), let note = description.noteForAdapter { Console.say(note) }
         let result = try LiveRunner.run(

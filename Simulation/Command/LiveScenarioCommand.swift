@@ -25,11 +25,12 @@ enum LiveScenarioCommand {
         var scenarios = scenarios
         for index in scenarios.indices where adapter != nil {
             scenarios[index].schedule.options.lock = .adapter
-            if let note = scenarios[index].description.noteForAdapter {
-                Console.say("\(scenarios[index].name): \(note)")
-            }
         }
         let live = scenarios.filter { $0.obstacle == nil }
+        for scenario in live { try scenario.schedule.requireServers() }
+        for scenario in live where adapter != nil {
+            if let note = scenario.description.noteForAdapter { Console.say("\(scenario.name): \(note)") }
+        }
         Console.say(
             "\(live.count) scenarios on real servers, \(Format.count(times, "time")) each, \(jobs) at a time; those with short timeouts \(stretch) times as slow"
         )

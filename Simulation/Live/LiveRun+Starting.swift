@@ -73,11 +73,6 @@ extension LiveRun {
         }
     }
 
-    static func isInPath(_ program: String) -> Bool {
-        guard let path = environmentVariable("PATH") else { return false }
-        return path.split(separator: ":").contains { unsafe access("\($0)/\(program)", X_OK) == 0 }
-    }
-
     /// Declares the new servers empty, so that the run does not begin with a quarantine. As in a simulation, a run begins with a snapshot.
     func declareEmpty() throws {
         for node in nodes where !node.isRedis {

@@ -87,9 +87,6 @@ package final class LiveRun {
         guard !setup.usesTLS || TLSSettings.isSupported else {
             throw LiveError("this build has no TLS; build with the package trait TLS (swift build --traits TLS)")
         }
-        guard setup.cluster != nil || Self.isInPath("redis-server") else {
-            throw LiveError("redis-server was not found; install it with `apt-get install redis-server`")
-        }
         guard let path = Folder.makeTemporary("redlock-live") else {
             throw LiveError(
                 "no temporary folder can be made in \(Folder.temporary); set TMPDIR to one that can be written")

@@ -1,4 +1,5 @@
 internal import RedlockIO
+internal import RedlockPlatform
 internal import RedlockServers
 package import RedlockSimulation
 
@@ -50,6 +51,31 @@ extension NodeStore {
             }
         return store.isBuilt
     }
+
+    /// The programs that a server needs, and the Debian packages that have them.
+    private var requirements: (programs: [String], packages: String) {
+        switch self {
+        #if PostgreSQL
+        case .postgresql: (PostgreSQLServer.programs, "postgresql")
+        #endif
+        #if MySQL
+        case .mariadb: (MySQLServer.mariaDBPrograms, "mariadb-server")
+        #endif
+        case .etcd: (["etcd", "curl"], "etcd-server curl")
+        default: (["redis-server"], "redis-server")
+        }
+    }
+
+    /// Throws if the server is not installed. A command calls this before it prints or starts anything.
+    package func requireServer() throws {
+        let folders = (environmentVariable("PATH") ?? "").split(separator: ":")
+        for program in requirements.programs {
+            let paths = program.hasPrefix("/") ? [program] : folders.map { "\($0)/\(program)" }
+            guard paths.contains(where: { unsafe access($0, X_OK) == 0 }) else {
+                throw LiveError("\(program) was not found; install it with `apt-get install \(requirements.packages)`")
+            }
+        }
+    }
 }
 
 extension FaultSchedule {
@@ -60,4 +86,9 @@ extension FaultSchedule {
 
     /// The schedule without the faults that other stores cannot have.
     package var forStores: FaultSchedule { forDurableNodes(without: Self.needRedis) }
+
+    /// Throws if the server of a node is not installed.
+    package func requireServers() throws {
+        for node in 0..<options.nodes { try options.store(ofNode: node).requireServer() }
+    }
 }

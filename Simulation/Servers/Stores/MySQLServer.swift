@@ -24,6 +24,8 @@ package final class MySQLServer: LocalSQLServer {
         package func callAsFunction<Value>(mariaDB: Value, mySQL: Value) -> Value { self == .mariaDB ? mariaDB : mySQL }
     }
 
+    package static let mariaDBPrograms = [Product.mariaDB.daemon, "mariadb-install-db", "mariadb"]
+
     package let process: ServerProcess
     package let product: Product
     private let keepsKeys: Bool

@@ -50,6 +50,8 @@ package final class PostgreSQLServer: LocalSQLServer {
         return server
     }
 
+    package static let programs = ["postgres", "initdb", "psql"].map(program)
+
     private static func program(_ name: String) -> String {
         let versions = (Folder.names(in: "/usr/lib/postgresql") ?? []).compactMap { Int($0) }
         return versions.max().map { "/usr/lib/postgresql/\($0)/bin/\(name)" } ?? name

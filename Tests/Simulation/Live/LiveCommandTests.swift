@@ -102,10 +102,10 @@ struct LiveCommandTests {
         #expect(folder.names.isEmpty)
     }
 
-    @Test("a missing server binary, shim or folder is reported")
+    @Test("a missing shim or folder is reported")
     func missing() async throws {
         let folder = try TemporaryFolder()
-        for environment in ["PATH=/nowhere", "REDLOCK_CLOCK_SHIM=/nowhere", "TMPDIR=/nowhere"] {
+        for environment in ["REDLOCK_CLOCK_SHIM=/nowhere", "TMPDIR=/nowhere"] {
             let outcome = try await Self.run(
                 "live kleppmann-clock-jump", environment: ["TMPDIR=\(folder.path)", environment])
             #expect(outcome.status == .exited(64), "\(environment)")
@@ -137,5 +137,16 @@ struct LiveCommandTests {
         let outcome = try await simulator("\(subcommand) two-holders one-holder")
         #expect(outcome.status == .exited(2))
         #expect(outcome.text.contains("while the lease of client 1"), "\(outcome.text)")
+    }
+
+    @Test(
+        "a missing server program gets one line",
+        arguments: ["live", "live failover kleppmann-pause"]
+            + [NodeStore.etcd, .mariadb].filter(\.isBuilt).map { "live --store \($0.rawValue)" })
+    func missingServer(line: String) async throws {
+        let outcome = try await Self.run(line, environment: ["PATH=/nowhere"])
+        #expect(outcome.status == .exited(64))
+        #expect(outcome.lines.count == 1 && outcome.text.contains("apt-get install"), "\(outcome.text)")
+        #expect(outcome.text.contains("redis-server") != line.contains("--store"))
     }
 }
