@@ -1,5 +1,6 @@
 import RedlockCommandSupport
 import RedlockLive
+import RedlockSimulation
 
 /// `check`: the conformance test for any Redlock library.
 enum CheckCommand {
@@ -39,6 +40,7 @@ enum CheckCommand {
             adapter: arguments.value("client"), nodes: try arguments.number("nodes", 1...9, otherwise: 3),
             isInterrupted: { Interruption.isWanted })
         let jobs = try arguments.number("jobs", 1...Rule.all.count, otherwise: 2)
+        try NodeStore.redis.requireServer()
         let folder = arguments.value("out")
         if let folder {
             try File.makeFolder(folder)

@@ -141,7 +141,7 @@ struct LiveCommandTests {
 
     @Test(
         "a missing server program gets one line",
-        arguments: ["live", "live failover kleppmann-pause"]
+        arguments: ["check", "live", "live failover kleppmann-pause"]
             + [NodeStore.etcd, .mariadb].filter(\.isBuilt).map { "live --store \($0.rawValue)" })
     func missingServer(line: String) async throws {
         let outcome = try await Self.run(line, environment: ["PATH=/nowhere"])
