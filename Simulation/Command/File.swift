@@ -28,29 +28,28 @@ enum File {
 
     static func text(_ path: String) throws(Failure) -> String { String(decoding: try read(path), as: UTF8.self) }
 
-    /// Writes a temporary file and renames it, so that the file is never half-written.
+    /// Writes in place, as a shell's `>` does, so that links, pipes and devices stay what they are.
     static func write(_ text: String, to path: String) throws(Failure) {
-        let temporary = path + ".partial"
-        let descriptor = unsafe open(temporary, O_WRONLY | O_CREAT | O_TRUNC, 0o644)
+        let descriptor = unsafe standardStream(at: path).map(dup) ?? open(path, O_WRONLY | O_CREAT | O_TRUNC, 0o644)
         guard descriptor >= 0 else { throw failure("cannot write", path: path) }
+        defer { close(descriptor) }
         var bytes = Array(text.utf8)[...]
         while !bytes.isEmpty {
             let count = unsafe bytes.withUnsafeBytes {
                 unsafe RedlockPlatform.write(descriptor, $0.baseAddress, $0.count)
             }
-            guard count > 0 else {
-                let failure = failure("cannot write", path: path)
-                close(descriptor)
-                unsafe unlink(temporary)
-                throw failure
-            }
+            guard count > 0 else { throw failure("cannot write", path: path) }
             bytes = bytes.dropFirst(count)
         }
-        close(descriptor)
-        guard unsafe rename(temporary, path) == 0 else {
-            let failure = failure("cannot write", path: path)
-            unsafe unlink(temporary)
-            throw failure
+    }
+
+    /// Standard output or error, if the path leads there. Opening it again would truncate a log to which it is redirected.
+    private static func standardStream(at path: String) -> Int32? {
+        var file = stat()
+        var stream = stat()
+        guard unsafe stat(path, &file) == 0 else { return nil }
+        return [STDOUT_FILENO, STDERR_FILENO].first {
+            unsafe fstat($0, &stream) == 0 && (stream.st_dev, stream.st_ino) == (file.st_dev, file.st_ino)
         }
     }
 

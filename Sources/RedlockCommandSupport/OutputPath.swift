@@ -2,10 +2,11 @@ internal import RedlockPlatform
 
 /// Checks whether a path can be written. Work may take hours, so the check comes before it.
 enum OutputPath {
-    /// The problem with writing or replacing a file at the path; nil if there is none.
+    /// The problem with writing a file at the path; nil if there is none.
     static func problem(withFile path: String) -> String? {
         guard !path.isEmpty else { return "its name is empty" }
         if isFolder(path) { return "\(path.printable) is a folder" }
+        if unsafe access(path, F_OK) == 0 { return problem(accessing: path, mode: W_OK) }
         let name = path.split(separator: "/", omittingEmptySubsequences: false).last ?? ""
         let parent = String(path.dropLast(name.count))
         return problem(withFolder: parent.isEmpty ? "." : parent)
@@ -13,10 +14,11 @@ enum OutputPath {
 
     static func problem(withFolder path: String) -> String? {
         guard isFolder(path) else { return "there is no folder \(path.printable)" }
-        guard unsafe access(path, W_OK | X_OK) == 0 else {
-            return "\(path.printable): \(describeError(errno))"
-        }
-        return nil
+        return problem(accessing: path, mode: W_OK | X_OK)
+    }
+
+    private static func problem(accessing path: String, mode: Int32) -> String? {
+        unsafe access(path, mode) == 0 ? nil : "\(path.printable): \(describeError(errno))"
     }
 
     private static func isFolder(_ path: String) -> Bool {

@@ -67,10 +67,9 @@ struct CommandTests {
         }
     }
 
-    @Test("leaves no temporary file if an output cannot be replaced")
+    @Test("refuses a folder as an output file")
     func unwritable() throws {
         let folder = try TemporaryFolder()
-        // A file cannot replace a folder.
         let output = folder.path + "/out"
         #expect(unsafe mkdir(output, 0o755) == 0)
         for option in ["--json", "--trace", "--html", "--save"] {
@@ -88,5 +87,19 @@ struct CommandTests {
         ] {
             #expect(try Self.run(long + output) == .exited(64), "\(output)")
         }
+    }
+
+    @Test("writes through a link, and keeps what standard output already has")
+    func links() async throws {
+        let simulator = try Simulator()
+        let folder = simulator.folder
+        for (link, target) in [("stdout", "/dev/fd/1"), ("link", "saved"), ("link.partial", "other")] {
+            try #require(unsafe symlink(target, "\(folder.path)/\(link)") == 0)
+        }
+        try folder.write("earlier\n", to: "log")
+        try await simulator("run --duration 1s --json stdout --save link >>log")
+        let log = try #require(folder.text(of: "log"))
+        #expect(log.hasPrefix("earlier\n") && log.contains("redlock-sim/run"))
+        #expect(folder.text(of: "saved") != nil && folder.text(of: "other") == nil)
     }
 }
