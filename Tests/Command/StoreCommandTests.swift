@@ -28,12 +28,12 @@ struct SQLCommandTests {
     func initialise(on store: SQLStore) async throws {
         let server = try await store.start()
         try server.administrate("DROP TABLE redlock" + store(postgreSQL: "", mariaDB: "; SET GLOBAL autocommit = 0"))
-        let admin = server.url(user: "admin:secret")
+        let admin = server.url(user: SQLUser.admin.login)
 
         let dry = try await Self.redlock("init", "--dry-run", "--node", admin)
         #expect(dry.status == .exited(0))
         #expect(dry.text.contains(Self.words(in: try #require(try store.table))))
-        #expect(!dry.text.contains("secret"))
+        #expect(!dry.text.contains(SQLUser.admin.password))
 
         let denied = try await Self.redlock("init", "--node", server.url)
         #expect(denied.status == .exited(69))
@@ -58,7 +58,7 @@ struct SQLCommandTests {
     @Test("redlock doctor reports a node's durability, its permissions and its settings", arguments: SQLStore.allCases)
     func doctor(on store: SQLStore) async throws {
         let server = try await store.start()
-        func examine(_ user: String = "client:secret") async throws -> Outcome {
+        func examine(_ user: String = SQLUser.client.login) async throws -> Outcome {
             try await Self.redlock(
                 "doctor", "--time-limit", "20s", "--node", server.url(user: user))
         }
@@ -73,7 +73,7 @@ struct SQLCommandTests {
         #expect(unknown.status == .exited(69))
         let denial = store(postgreSQL: "password authentication failed", mariaDB: "Access denied for user 'client'")
         #expect(unknown.text.contains(denial), "\(unknown.text)")
-        let poor = try await examine("poor:secret")
+        let poor = try await examine(SQLUser.poor.login)
         #expect(poor.text.contains("GRANT SELECT, INSERT, UPDATE, DELETE"), "\(poor.text)")
 
         try server.administrate(

@@ -23,7 +23,27 @@ extension LocalServer {
 }
 
 #if PostgreSQL || MySQL
-/// Its user `client` may use the table and no more, `poor` has no permissions, and `admin` may create tables. Their password is `secret`.
+/// The accounts of a ``LocalSQLServer``.
+///
+/// Every user of this machine can reach the server's port, and an administrator can run programs through the server. So each
+/// account has its own random password, which lasts as long as this process.
+package struct SQLUser: Sendable {
+    /// May use the table, and no more.
+    package static let client = SQLUser(name: "client")
+    /// Has no permissions.
+    package static let poor = SQLUser(name: "poor")
+    /// May create tables.
+    package static let admin = SQLUser(name: "admin")
+    static let all = [client, poor, admin]
+
+    let name: String
+    package let password = String(UInt64.random(in: 0 ... .max), radix: 36)
+
+    /// The name and the password, as in a URL.
+    package var login: String { "\(name):\(password)" }
+}
+
+/// A SQL server with a table for locks, and the accounts of ``SQLUser``.
 package protocol LocalSQLServer: LocalServer {
     /// The expression for the server's time.
     static var now: String { get }
@@ -35,7 +55,7 @@ package protocol LocalSQLServer: LocalServer {
 
 extension LocalSQLServer {
     package var data: String { "\(process.folder)/data" }
-    package var url: String { url(user: "client:secret") }
+    package var url: String { url(user: SQLUser.client.login) }
 
     package func url(user: String) -> String { url(user: user, database: "locks") }
 
@@ -44,6 +64,18 @@ extension LocalSQLServer {
 
     package var keyCount: Int? {
         (try? administrate("SELECT count(*) FROM redlock WHERE expires > \(Self.now)")).flatMap { Int($0) }
+    }
+
+    /// Writes statements to a file that only the server's user can reach, and returns its path. A command line would show
+    /// their passwords to all users.
+    func writeScript(_ statements: [String]) throws -> String {
+        let path = "\(process.folder)/script.sql"
+        let text = statements.map { $0 + ";\n" }.joined()
+        guard let file = unsafe fopen(path, "we"), unsafe fputs(text, file) >= 0, unsafe fclose(file) == 0 else {
+            throw ServerProcess.Failure(description: "cannot write \(path): \(describeError(errno))")
+        }
+        try ServerProcess.handOver(path)
+        return path
     }
 
     /// Replaces the data of this server, which is stopped.

@@ -78,13 +78,14 @@ package final class MySQLServer: LocalSQLServer {
                     product.daemon, "--no-defaults", "--datadir=\(server.data)", "--initialize-insecure",
                     "--innodb-redo-log-capacity=8M",
                 ]))
-        try server.launch()
+        // Root has no password, so it may use only the socket. With --skip-name-resolve, root@localhost means just that.
+        let script = try server.writeScript(
+            ["DROP USER IF EXISTS root@'127.0.0.1'"]
+                + SQLUser.all.map { "CREATE USER \($0.name)@'%' IDENTIFIED BY '\($0.password)'" })
+        try server.launch(with: ["--init-file=\(script)"])
         try server.administrate("CREATE DATABASE locks", in: "mysql")
-        for user in ["client", "poor", "admin"] {
-            try server.administrate("CREATE USER \(user)@'%' IDENTIFIED BY 'secret'")
-        }
         try server.administrate("GRANT ALL ON locks.* TO admin@'%'; GRANT REPLICATION SLAVE ON *.* TO admin@'%'")
-        _ = try SQLTable.make(at: try NodeAddress(server.url(user: "admin:secret")))
+        _ = try SQLTable.make(at: try NodeAddress(server.url(user: SQLUser.admin.login)))
         try server.administrate("GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO client@'%'")
         try server.administrate("GRANT \(product.rightToSources) TO client@'%'")
         server.process.end(by: SIGTERM)
@@ -93,12 +94,14 @@ package final class MySQLServer: LocalSQLServer {
         return server
     }
 
-    package func launch() throws {
+    package func launch() throws { try launch(with: settings) }
+
+    private func launch(with settings: [String]) throws {
         try process.start(
             [
                 product.daemon, "--no-defaults", "--datadir=\(data)", "--socket=\(socket)", "--port=\(port)",
                 "--bind-address=127.0.0.1", "--pid-file=\(process.folder)/pid", "--innodb-buffer-pool-size=8M",
-                "--max-connections=200", "--server-id=\(port)", "--tmpdir=\(process.folder)",
+                "--max-connections=200", "--server-id=\(port)", "--tmpdir=\(process.folder)", "--skip-name-resolve",
             ]
                 + product(
                     mariaDB: ["--innodb-log-file-size=4M"],

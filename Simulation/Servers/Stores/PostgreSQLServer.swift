@@ -41,10 +41,10 @@ package final class PostgreSQLServer: LocalSQLServer {
         ])
         try server.launch()
         try server.administrate("CREATE DATABASE locks", in: "postgres")
-        try server.administrate(
-            "CREATE ROLE client LOGIN PASSWORD 'secret'; CREATE ROLE poor LOGIN PASSWORD 'secret'; "
-                + "ALTER ROLE admin PASSWORD 'secret'")
-        _ = try SQLTable.make(at: try NodeAddress(server.url(user: "admin:secret")))
+        try server.administrate("CREATE ROLE client LOGIN; CREATE ROLE poor LOGIN")
+        let script = try server.writeScript(SQLUser.all.map { "ALTER ROLE \($0.name) PASSWORD '\($0.password)'" })
+        try server.administrate("\\include '\(script)'")
+        _ = try SQLTable.make(at: try NodeAddress(server.url(user: SQLUser.admin.login)))
         try server.administrate("GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO client")
         server.process.end(by: SIGINT)
         return server

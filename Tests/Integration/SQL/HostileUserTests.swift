@@ -48,7 +48,7 @@ struct HostileUserTests {
         let server = try await Self.sharedServer()
         try server.administrate("DROP TABLE redlock; ALTER DATABASE locks SET search_path = poor, public")
         try server.administrate(Self.trap(in: "poor"))
-        #expect(try await Self.initialize(server.url(user: "admin:secret")).contains("was created"))
+        #expect(try await Self.initialize(server.url(user: SQLUser.admin.login)).contains("was created"))
         try server.administrate("GRANT SELECT, INSERT, UPDATE, DELETE ON public.redlock TO client")
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
         #expect(try !Self.isStolen(on: server))
@@ -58,7 +58,7 @@ struct HostileUserTests {
     func ownerOfSchema() async throws {
         let server = try await Self.sharedServer()
         try server.administrate("ALTER SCHEMA public OWNER TO poor")
-        #expect(try await Self.initialize(server.url(user: "admin:secret")).contains("could run code"))
+        #expect(try await Self.initialize(server.url(user: SQLUser.admin.login)).contains("could run code"))
     }
 
     @Test("An untrusted role's lock table is refused by init, by new clients and by connected clients")
@@ -69,7 +69,7 @@ struct HostileUserTests {
         try server.administrate("DROP TABLE redlock; \(Self.trap(in: "public"))")
         #expect(await connected.answer() != "granted")
         #expect(try await Redlock.firstAnswer(of: server.url).contains("could run code"))
-        #expect(try await Self.initialize(server.url(user: "admin:secret")).contains("could run code"))
+        #expect(try await Self.initialize(server.url(user: SQLUser.admin.login)).contains("could run code"))
         #expect(try !Self.isStolen(on: server))
         await connected.shutdown()
     }
@@ -88,7 +88,7 @@ struct HostileUserTests {
         #expect(try !Self.isStolen(on: server))
         try server.administrate("DROP TABLE redlock; ALTER ROLE boss SET role = poor")
         #expect(try await Self.initialize(boss).contains("could run code"))
-        #expect(try await Self.initialize(server.url(user: "poor:secret")).contains("was created"))
+        #expect(try await Self.initialize(server.url(user: SQLUser.poor.login)).contains("was created"))
         try server.administrate("GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO client")
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
     }
@@ -106,7 +106,8 @@ struct HostileUserTests {
             ("DROP TRIGGER code ON redlock", "granted"),
         ] {
             try server.administrate(change)
-            #expect(try await Redlock.firstAnswer(of: server.url(user: "admin:secret")).contains(answer), "\(change)")
+            #expect(
+                try await Redlock.firstAnswer(of: server.url(user: SQLUser.admin.login)).contains(answer), "\(change)")
         }
     }
 
@@ -135,7 +136,9 @@ struct HostileUserTests {
     @Test("The URL may name a schema unless an untrusted role owns it, and the error's suggested fix works")
     func namedSchema() async throws {
         let server = try await Self.sharedServer()
-        #expect(try await Self.initialize(server.url(user: "admin:secret") + "?schema=poor").contains("could run code"))
+        #expect(
+            try await Self.initialize(server.url(user: SQLUser.admin.login) + "?schema=poor").contains("could run code")
+        )
         try server.administrate("CREATE SCHEMA \"Own\" AUTHORIZATION client")
         let url = server.url + "?schema=Own"
         #expect(try await Self.initialize(url).contains("was created"))
@@ -176,7 +179,9 @@ struct HostileUserTests {
     func deniedStatements() async throws {
         let server = try await MySQLServer.start(.mariaDB)
         for statement in ["STOP SLAVE", "RESET QUERY CACHE", "CHANGE MASTER TO MASTER_HEARTBEAT_PERIOD = 1"] {
-            let client = ["mariadb", "--no-defaults", "-h127.0.0.1", "-P\(server.port)", "-upoor", "-psecret"]
+            let client = [
+                "mariadb", "--no-defaults", "-h127.0.0.1", "-P\(server.port)", "-upoor", "-p\(SQLUser.poor.password)",
+            ]
             #expect(throws: (any Error).self) { try ServerProcess.run(client + ["-e", statement]) }
         }
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")

@@ -18,7 +18,7 @@ struct PoolerTests {
         let pooler = try ServerProcess()
         let settings = """
             [databases]
-            locks = host=127.0.0.1 port=\(server.port) user=client password=secret
+            locks = host=127.0.0.1 port=\(server.port) user=client password=\(SQLUser.client.password)
             [pgbouncer]
             listen_addr = 127.0.0.1
             listen_port = \(pooler.port)

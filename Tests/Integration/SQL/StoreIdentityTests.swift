@@ -182,7 +182,7 @@ struct PostgreSQLIdentityTests {
         let copy = try await PostgreSQLServer.start()
         try primary.administrate("CREATE PUBLICATION everything FOR ALL TABLES")
         try copy.administrate(
-            "CREATE SUBSCRIPTION feed CONNECTION '\(primary.url(user: "admin:secret"))' PUBLICATION everything WITH (copy_data = false)"
+            "CREATE SUBSCRIPTION feed CONNECTION '\(primary.url(user: SQLUser.admin.login))' PUBLICATION everything WITH (copy_data = false)"
         )
         #expect(try await Redlock.firstAnswer(of: copy.url).contains("it is a replica"))
     }

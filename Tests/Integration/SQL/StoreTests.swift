@@ -379,7 +379,7 @@ struct SQLFailureTests {
     struct Case: Sendable, CustomTestStringConvertible {
         let store: SQLStore
         let name: String
-        var user = "client:secret"
+        var user = SQLUser.client.login
         var database = "locks"
         /// What an administrator did before the client connects.
         var change = "SELECT 1"
@@ -401,7 +401,7 @@ struct SQLFailureTests {
                 words: [store(postgreSQL: "\"other\" does not exist", mariaDB: "to database 'other'")]),
             Case(store: store, name: "missing table", change: "DROP TABLE redlock", words: ["redlock init"]),
             Case(
-                store: store, name: "missing permissions", user: "poor:secret",
+                store: store, name: "missing permissions", user: SQLUser.poor.login,
                 words: [store(postgreSQL: "permission denied", mariaDB: "Access denied"), "GRANT SELECT"]),
             Case(
                 store: store, name: "missing right to write",
@@ -467,14 +467,14 @@ struct SQLFailureTests {
         #expect([.unavailable, .accessDenied].contains(error?.code))
         let detail = error?.votes.first?.detail ?? ""
         for words in scene.words { #expect(detail.contains(words), "\(detail)") }
-        #expect(!detail.contains("secret"))
+        #expect(![SQLUser.client, .poor].map(\.password).contains { detail.contains($0) })
         await redlock.shutdown()
     }
 
     @Test("a wrong password or a missing permission ends any wait", arguments: SQLStore.allCases)
     func denied(on store: SQLStore) async throws {
         let server = try await store.start()
-        for user in ["client:wrong", "poor:secret"] {
+        for user in ["client:wrong", SQLUser.poor.login] {
             let redlock = try Redlock.forTest([server.url(user: user)])
             let error = await #expect(throws: RedlockError.self) {
                 try await redlock.acquire("r", waitingUpTo: .seconds(30))

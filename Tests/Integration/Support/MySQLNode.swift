@@ -20,11 +20,11 @@ extension MySQLServer: SQLTestServer {
             product(
                 mariaDB: """
                     CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_PORT = \(port), MASTER_USER = 'admin',
-                    MASTER_PASSWORD = 'secret'; START SLAVE
+                    MASTER_PASSWORD = '\(SQLUser.admin.password)'; START SLAVE
                     """,
                 mySQL: """
                     CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = \(port), SOURCE_USER = 'admin',
-                    SOURCE_PASSWORD = 'secret', GET_SOURCE_PUBLIC_KEY = 1; START REPLICA
+                    SOURCE_PASSWORD = '\(SQLUser.admin.password)', GET_SOURCE_PUBLIC_KEY = 1; START REPLICA
                     """))
         return server
     }
