@@ -2,6 +2,8 @@
 package struct Measurements: Sendable {
     /// Each time that two clients had valid, conflicting leases.
     package var overlaps: [ClosedRange<Int64>] = []
+    /// The lock of each of the ``overlaps``.
+    package var overlapResources: [Int] = []
     /// Writes that the resource accepted after a later holder had got the lock or, with fencing, had written.
     package var staleWrites = 0
     /// Writes that the resource refused because of their fencing token.

@@ -5,8 +5,13 @@ package enum Markup {
         text.replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing(">", with: "&gt;")
     }
 
+    /// Escapes a message, and sets its words between backticks as code.
+    package static func prose(_ text: String) -> String {
+        escaped(text).replacing(/`([^`]*)`/) { "<code>\($0.1)</code>" }
+    }
+
     package static func elements(_ tag: String, texts: [String]) -> String {
-        texts.map { "<\(tag)>\(escaped($0))</\(tag)>" }.joined()
+        texts.map { "<\(tag)>\(prose($0))</\(tag)>" }.joined()
     }
 
     /// A page that needs no network.
@@ -19,9 +24,11 @@ package enum Markup {
         <meta name="viewport" content="width=device-width, initial-scale=1">
         <title>redlock-sim: \(escaped(title))</title>
         <style>
-        :root { color-scheme: light dark; --back: #fff; --ink: #1b1f24; --faint: #d8dee4; --soft: #57606a; --bad: #b3261e; }
+        :root { color-scheme: light dark; --back: #fff; --ink: #1b1f24; --faint: #d8dee4; --soft: #57606a; --bad: #b3261e;
+          --good: #1a7f37; --warning: #8a5c00; }
         @media (prefers-color-scheme: dark) {
-          :root { --back: #0d1117; --ink: #e6edf3; --faint: #30363d; --soft: #9da7b1; --bad: #ff7b72; }
+          :root { --back: #0d1117; --ink: #e6edf3; --faint: #30363d; --soft: #9da7b1; --bad: #ff7b72;
+            --good: #56d364; --warning: #e3b341; }
         }
         body { margin: 0 auto; max-width: 1400px; padding: 1rem 1.5rem; background: var(--back); color: var(--ink);
           font: 15px/1.45 system-ui, sans-serif; }

@@ -29,22 +29,33 @@ extension RunReport {
                 """)
     }
 
-    /// - Parameter summary: The HTML above the timeline.
-    package func html(title: String, summary: String) -> String {
+    /// The timeline shows one lock at a time, and opens on the lock to which the worst has happened.
+    ///
+    /// - Parameters:
+    ///   - summary: The HTML above the timeline.
+    ///   - violations: Moments to mark, each with its lock and its label.
+    package func html(title: String, summary: String, marking violations: [TraceRecord] = []) -> String {
         let spans = traceSpans
+        let marks = violations.map {
+            Span(kind: "violation", lane: "faults", from: $0.at, to: $0.at, text: $0.text, resource: $0.resource)
+        }
         let focus = outcome.headline?.at ?? outcome.firstLoss?.at ?? schedule.faults.first?.at ?? 0
         let nearest = spans.sorted { max($0.from - focus, focus - $0.to) < max($1.from - focus, focus - $1.to) }
             .prefix(Self.spanLimit)
         let note =
             spans.count > Self.spanLimit
             ? "<b>This run is long, so leases and keys are drawn only around \(Format.seconds(focus)).</b>" : ""
+        let drawn = (marks + faultSpans + nearest).sorted { $0.from < $1.from }
+        let worst = ["violation", "overlap", "stale-write", "fenced-write", "loss", "failure", "lease"]
+            .compactMap { kind in drawn.first { $0.kind == kind }?.resource }
         let data = JSON.record([
+            "first_lock": JSON(worst.first ?? 0),
             "end": .number(outcome.duration / 1_000),
             "locks": .array((0..<schedule.options.resources).map { .string("lock \(Format.letter($0))") }),
             "lanes": .array(
                 (0..<schedule.options.clients).map { .string("\(client: $0)") }
                     + (0..<schedule.options.nodes).map { .string("\(node: $0)") }),
-            "spans": .array((faultSpans + nearest).sorted { $0.from < $1.from }.map(\.json)),
+            "spans": .array(drawn.map(\.json)),
         ])
         return Markup.page(
             title: title,
@@ -54,8 +65,10 @@ extension RunReport {
                 <p class="help">A client's bar is its lease, and a node's bar is the key of the client with the same colour.
                 Point at anything for details, and drag to zoom. \(note)</p>
                 <p><button id="in">Zoom in</button> <button id="out">Zoom out</button> <button id="earlier">Earlier</button>
-                <button id="later">Later</button> <select id="lock" aria-label="lock"></select></p>
+                <button id="later">Later</button>
+                <label id="locks">Showing <select id="lock"></select> of \(schedule.options.resources) locks</label></p>
                 <div id="timeline" role="img" aria-label="the timeline; the list below has the same events"></div>
+                <p id="legend" class="help"></p>
                 <details><summary>The events in view, as a list</summary><table id="events"></table></details>
                 <h2>The run</h2>
                 \(Markup.elements("p", texts: Explanation.setup(of: schedule)))
@@ -77,8 +90,10 @@ extension RunReport {
             Span(kind: $0.kind.rawValue, lane: "\(client: $0.client)", from: $0.at, to: $0.at, text: $0.text)
         }
         return faults + skipped
-            + outcome.measurements.overlaps.map {
-                Span(kind: "overlap", lane: "faults", from: $0.lowerBound, to: $0.upperBound, text: "two holders")
+            + zip(outcome.measurements.overlaps, outcome.measurements.overlapResources).map {
+                Span(
+                    kind: "overlap", lane: "faults", from: $0.lowerBound, to: $0.upperBound, text: "two holders",
+                    resource: $1)
             }
     }
 
@@ -137,11 +152,12 @@ extension RunReport {
 }
 
 extension RunReport.Span {
-    /// With times in microseconds.
+    /// With times in microseconds. A tooltip cannot show code, so backticks become quotes.
     fileprivate var json: JSON {
         .record([
             "kind": .string(kind), "lane": .string(lane), "from": .number(from / 1_000), "to": .number(to / 1_000),
-            "text": .string(text), "client": client.map { JSON($0) }, "lock": resource.map { JSON($0) },
+            "text": .string(text.replacing("`", with: "'")), "client": client.map { JSON($0) },
+            "lock": resource.map { JSON($0) },
         ])
     }
 }

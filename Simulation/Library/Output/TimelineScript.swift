@@ -9,7 +9,10 @@ enum TimelineScript {
         .fault { fill: var(--soft); }
         .quarantine { fill: #f2cf4a; }
         .overlap { fill: var(--bad); opacity: .25; }
-        .bad { fill: var(--bad); font-weight: 700; }
+        .violation { fill: var(--bad); stroke: var(--bad); }
+        .bad { fill: var(--bad); color: var(--bad); font-weight: 700; }
+        #legend span { display: inline-block; margin-right: 1.2rem; }
+        #locks { margin-left: 1rem; }
         """
 
     static let source = #"""
@@ -24,6 +27,10 @@ enum TimelineScript {
           "loss": ["✖", "told of the loss"], "failure": ["|", "request failed"], "skipped": ["○", "step skipped"],
           "stale-write": ["▼", "stale write"], "fenced-write": ["▽", "write refused by fencing"],
         };
+        const areas = {
+          shade: "affected by a fault", quarantine: "quarantine", overlap: "two holders", violation: "violation",
+        };
+        const colour = client => `hsl(${hues[client % hues.length]} 70% 70%)`;
         const left = 70, laneHeight = 42, rowHeight = 22, letterWidth = 7, listLimit = 2000;
         let view = {from: 0, to: data.end}, right = 0, dragStart = 0;
 
@@ -31,9 +38,9 @@ enum TimelineScript {
         const title = span => `<title>${period(span)}: ${escaped(span.text)}</title>`;
 
         function bar(span, y, height) {
-          const width = Math.max(x(span.to) - x(span.from), 1.5), hue = hues[(span.client ?? 0) % hues.length];
+          const width = Math.max(x(span.to) - x(span.from), 1.5);
           return `<rect class="${span.kind}" x="${x(span.from)}" y="${y}" width="${width}" height="${height}"
-            fill="hsl(${hue} 70% 70%)">${title(span)}</rect>`;
+            fill="${colour(span.client ?? 0)}">${title(span)}</rect>`;
         }
 
         function labelledBar(span, y, height) {
@@ -50,7 +57,7 @@ enum TimelineScript {
             const start = Math.max(0, Math.min(x(span.from), right - width));
             const row = [...rowEnds, 0].findIndex(end => end <= start), y = row * rowHeight + 14;
             rowEnds[row] = Math.max(start + width, x(span.to)) + 8;
-            const style = {fault: "label", overlap: "label bad"}[span.kind];
+            const style = {fault: "label", overlap: "label bad", violation: "label bad"}[span.kind];
             return `<text class="${style}" x="${start}" y="${y}">${escaped(text)}</text>` + bar(span, y + 3, 4);
           });
           return {svg: svg.join(""), height: rowEnds.length * rowHeight + 6};
@@ -67,18 +74,29 @@ enum TimelineScript {
           return svg;
         }
 
+        // Explains the colours and symbols that are in view.
+        function legend(spans) {
+          const swatch = paint => `<svg width="18" height="11"><rect width="18" height="11" ${paint}/></svg>`;
+          const inView = table => Object.entries(table).filter(([kind]) => spans.some(span => span.kind === kind));
+          const clients = [...new Set(spans.map(span => span.client))].filter(Number.isInteger).sort((a, b) => a - b);
+          return [
+            ...clients.map(client => `${swatch(`fill="${colour(client)}"`)} ${data.lanes[client]}`),
+            ...inView(areas).map(([kind, text]) => `${swatch(`class="${kind}"`)} ${text}`),
+            ...inView(symbols).map(([, [symbol, text]]) => `<b class="bad">${symbol}</b> ${text}`),
+          ].map(entry => `<span>${entry}</span>`).join("");
+        }
+
         function draw() {
           right = Math.max(700, element("timeline").clientWidth) - 30;
           const lock = +element("lock").value;
           const spans = data.spans.filter(span => span.to >= view.from && span.from <= view.to)
-            .filter(span => lock < 0 || (span.lock ?? lock) == lock);
+            .filter(span => (span.lock ?? lock) == lock);
           const faults = labels(spans.filter(span => span.lane === "faults"));
           const top = faults.height, bottom = top + data.lanes.length * laneHeight;
           const y = lane => top + data.lanes.indexOf(lane) * laneHeight;
           const layer = (kind, shape) => spans.filter(span => span.kind === kind).map(shape).join("");
-          const events = Object.entries(symbols).filter(([kind]) => spans.some(span => span.kind === kind));
           element("timeline").innerHTML = [
-            `<svg width="${right + 30}" height="${bottom + 44}">`, faults.svg, grid(top, bottom),
+            `<svg width="${right + 30}" height="${bottom + 22}">`, faults.svg, grid(top, bottom),
             ...data.lanes.map(lane => `<text y="${y(lane) + 24}">${lane}</text>
               <line class="grid" x2="${right}" y1="${y(lane) + laneHeight}" y2="${y(lane) + laneHeight}"/>`),
             layer("shade", span => bar(span, y(span.lane), laneHeight)),
@@ -86,10 +104,12 @@ enum TimelineScript {
             layer("lease", span => labelledBar(span, y(span.lane) + 5, 20)),
             layer("key", span => labelledBar(span, y(span.lane) + 5, 16)),
             layer("quarantine", span => labelledBar(span, y(span.lane) + 23, 15)),
-            ...events.map(([kind, [symbol]]) => layer(kind, span =>
+            layer("violation", span => bar(span, top, bottom - top)),
+            ...Object.entries(symbols).map(([kind, [symbol]]) => layer(kind, span =>
               `<text class="bad" x="${x(span.from)}" y="${y(span.lane) + 37}" text-anchor="middle">${symbol}${title(span)}</text>`)),
-            `<text class="bad" x="${left}" y="${bottom + 38}">${events.map(event => event[1].join(" ")).join("&emsp;")}</text></svg>`,
+            "</svg>",
           ].join("");
+          element("legend").innerHTML = legend(spans);
           element("events").innerHTML = spans.filter(span => !["shade", "key"].includes(span.kind)).slice(0, listLimit)
             .map(span => `<tr><td>${period(span)}<td>${span.lane}<td>${escaped(span.text)}`).join("");
         }
@@ -112,9 +132,9 @@ enum TimelineScript {
         element("out").onclick = () => show(-1, 2);
         element("earlier").onclick = () => show(-.5, .5);
         element("later").onclick = () => show(.5, 1.5);
-        element("lock").innerHTML = ["all locks", ...data.locks]
-          .map((name, index) => `<option value="${index - 1}">${name}`).join("");
-        element("lock").hidden = data.locks.length === 1;
+        element("lock").innerHTML = data.locks.map((name, index) => `<option value="${index}">${name}`).join("");
+        element("lock").value = data.first_lock;
+        element("locks").hidden = data.locks.length === 1;
         element("lock").onchange = draw;
         addEventListener("resize", draw);
         draw();

@@ -48,11 +48,15 @@ package struct ConformanceReport: Sendable {
     }
 
     private func timeline(of entry: Entry) -> String? {
-        entry.run.map { run in
+        let title = "\(entry.rule.name): \(entry.finding.result.rawValue)"
+        let violations = [entry.finding.place].compactMap { $0 }.map {
+            TraceRecord(.violation, at: $0.time, resource: $0.lock - 1, text: title)
+        }
+        return entry.run.map { run in
             RunReport(run.schedule, outcome: run.outcome, trace: run.trace, command: check.command(for: entry.rule))
                 .html(
-                    title: "\(entry.rule.name): \(entry.finding.result.rawValue)",
-                    summary: Markup.elements("p", texts: [entry.sentence]))
+                    title: title,
+                    summary: Markup.elements("p", texts: [entry.sentence]), marking: violations)
         }
     }
 
@@ -62,22 +66,34 @@ package struct ConformanceReport: Sendable {
             body: """
                 <p>\(Markup.escaped(check.adapter ?? "Redlock for Swift")), on \(Format.count(check.nodes, "node")). Open a rule to see its timeline.</p>
                 \(sections.map { "<h2>\($0)</h2>\n" + $1.map(row).joined(separator: "\n") }.joined(separator: "\n"))
+                <h2>Legend</h2>
+                \(legend)
                 <p class="help"><a href="results.json">results.json</a> has the same results.</p>
                 <style>
                 details { border-bottom: 1px solid var(--faint); padding: .25rem 0; }
                 summary { cursor: pointer; }
-                summary b, summary code { display: inline-block; width: 9.5rem; }
-                .failed { color: var(--bad); }
+                .result { display: inline-block; box-sizing: border-box; width: 9.5rem; margin-right: .5rem; padding: 0 .4rem;
+                  border-radius: 4px; white-space: nowrap; }
+                .rule { display: inline-block; min-width: 9.5rem; }
+                .passed, .survived { color: var(--good); }
+                .failed { background: var(--bad); color: var(--back); }
+                .inconclusive { background: var(--warning); color: var(--back); }
+                .notSurvived { color: var(--warning); }
+                .notApplicable { color: var(--soft); font-weight: 400; }
                 iframe { box-sizing: border-box; width: 100%; height: 52rem; border: 1px solid var(--faint); margin: .5rem 0; }
                 </style>
                 """)
     }
 
+    private var legend: String {
+        Set(entries.map(\.finding.result)).sorted { $0.rawValue < $1.rawValue }
+            .map { "<p class=\"help\">\($0.badge) \($0.legend.meaning)</p>" }.joined()
+    }
+
     private func row(_ entry: Entry) -> String {
-        let result = entry.finding.result.rawValue
         let frame = "<iframe src=\"\(entry.rule.pageName)\" title=\"timeline\" loading=\"lazy\"></iframe>"
         return """
-            <details><summary><b class="\(result)">\(result)</b> <code>\(entry.rule.name)</code> \(Markup.escaped(entry.sentence))</summary>
+            <details><summary>\(entry.finding.result.badge) <code class="rule">\(entry.rule.name)</code> \(Markup.prose(entry.sentence))</summary>
             \(entry.run == nil ? "<p>This rule has no timeline.</p>" : frame)</details>
             """
     }
@@ -95,6 +111,22 @@ package struct ConformanceReport: Sendable {
             "nodes": JSON(check.nodes), "rules": .array(rules),
         ])
     }
+}
+
+extension Finding.Result {
+    /// The symbol tells results apart without their colours.
+    fileprivate var legend: (symbol: String, meaning: String) {
+        switch self {
+        case .passed: ("✓", "The library did what Redlock requires.")
+        case .failed: ("✖", "The library broke the rule. A red line in the timeline marks the moment.")
+        case .inconclusive: ("?", "The run could not show whether the library follows the rule.")
+        case .survived: ("✓", "The lock withstood a fault that Redlock does not cover.")
+        case .notSurvived: ("△", "The lock did not withstand the fault. This is a limit of Redlock, and not a bug.")
+        case .notApplicable: ("–", "The rule does not apply to this library or to this number of nodes.")
+        }
+    }
+
+    fileprivate var badge: String { "<b class=\"result \(self)\">\(legend.symbol) \(rawValue)</b>" }
 }
 
 extension Rule {

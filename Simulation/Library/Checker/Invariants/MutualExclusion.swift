@@ -2,8 +2,10 @@ import RedlockCore
 
 /// While a lease is valid, no other client holds a conflicting one, and a semaphore has no more holders than permits.
 struct MutualExclusion: Monitor {
+    private typealias Overlap = (leases: [Int], resource: Int, since: Int64)
+
     /// The overlaps that still last. Each ends with the first of its leases.
-    private var overlaps: [(leases: [Int], since: Int64)] = []
+    private var overlaps: [Overlap] = []
 
     mutating func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
         switch event {
@@ -20,11 +22,16 @@ struct MutualExclusion: Monitor {
                 checkLock(lease, beside: others, in: run, findings: &findings)
             }
         case .lease(.closed(let id)):
-            findings.measurements.overlaps += overlaps.filter { $0.leases.contains(id) }.map { $0.since...run.now }
+            measure(overlaps.filter { $0.leases.contains(id) }, until: run.now, findings: &findings)
             overlaps.removeAll { $0.leases.contains(id) }
-        case .end: findings.measurements.overlaps += overlaps.map { $0.since...run.now }
+        case .end: measure(overlaps, until: run.now, findings: &findings)
         default: break
         }
+    }
+
+    private func measure(_ ended: [Overlap], until end: Int64, findings: inout Findings) {
+        findings.measurements.overlaps += ended.map { $0.since...end }
+        findings.measurements.overlapResources += ended.map(\.resource)
     }
 
     private mutating func checkLock(
@@ -32,7 +39,7 @@ struct MutualExclusion: Monitor {
     ) {
         findings.countCheck(.overlap)
         for other in others {
-            overlaps.append(([other.id, lease.id], run.now))
+            overlaps.append(([other.id, lease.id], lease.resource, run.now))
             let end = other.end < Clock.never ? Format.seconds(other.end) : "its clock resumes"
             findings.violate(
                 .overlap, excuse: run.excuse(forOverlapOf: other, with: lease),
@@ -50,7 +57,7 @@ struct MutualExclusion: Monitor {
         let holders = others + [lease]
         let excess = holders.count - run.options.permits
         guard excess > 0 else { return }
-        overlaps.append((holders.map(\.id), run.now))
+        overlaps.append((holders.map(\.id), lease.resource, run.now))
         let excuses = holders.indices.compactMap { index in
             holders[..<index].compactMap { run.excuse(forOverlapOf: $0, with: holders[index]) }.first
         }
