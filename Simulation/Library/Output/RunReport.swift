@@ -27,6 +27,7 @@ package struct RunReport: Sendable {
         let findings = [
             (!measured.overlaps.isEmpty, "two clients held the lock for \(Format.measured(measured.overlapTime))"),
             (measured.staleWrites > 0, "the resource accepted \(Format.count(measured.staleWrites, "stale write"))"),
+            (measured.fencedWrites > 0, "the resource refused \(Format.count(measured.fencedWrites, "late write"))"),
             (measured.lostLocks > 0, "\(Format.count(measured.lostLocks, holder)) lost the lock"),
             (measured.failedRequests > 0, "\(Format.count(measured.failedRequests, "request")) failed"),
             (measured.longestWithoutGrant >= Format.second, "no lock was granted for \(outage)"),
