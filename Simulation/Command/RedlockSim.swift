@@ -11,11 +11,11 @@ enum RedlockSim {
             1 a bug in exclusion, 3 a bug in progress, 64 wrong usage.
             """,
         subcommands: [
-            RunCommand.subcommand, ExperimentCommand.subcommand, RunCommand.faults,
+            RunCommand.subcommand, ExperimentCommand.subcommand, ShrinkCommand.subcommand, RunCommand.faults,
             LiveCommand.subcommand, CheckCommand.subcommand,
         ],
         forMaintainers: [
-            SweepCommand.sweep, ShrinkCommand.subcommand, MutantCommand.subcommand,
+            SweepCommand.sweep, MutantCommand.subcommand,
             ExploreCommand.subcommand, SweepCommand.determinism, CoverageCommand.subcommand, CostCommand.subcommand,
             CurvesCommand.subcommand,
         ])

@@ -1,27 +1,38 @@
 import RedlockCommandSupport
 import RedlockSimulation
 
-/// `shrink`: reduces a run in which a check fails.
+/// `shrink`: reduces a run in which something went wrong.
 enum ShrinkCommand {
+    private static let runOptions = RunDescription.options.filter { $0.name != "expect" }
+
     static let subcommand = Subcommand(
-        "shrink", operands: "FILE", summary: "reduces a failing schedule to what it needs",
-        options: [.init("output", short: "o", value: .output("FILE"), help: "write the reduced schedule to this file")],
+        "shrink", operands: "[FILE]", summary: "reduces a run that went wrong to the faults that matter",
+        options: [.init("output", short: "o", value: .output("FILE"), help: "save the reduced run as a FILE")]
+            + runOptions,
+        notes: """
+            Describe the run as for `run`. Faults are removed as long as its worst result
+            remains: two holders, a stale write, a lost lock, a failed request or an outage
+            until the end, in that order. For a bug of this library, the settings are
+            reduced too. The exit code is 2 if nothing went wrong.
+
+            Example:
+                redlock-sim shrink --nodes 3 --lock textbook --duration 4m \\
+                    --every '10s kill node any for 2s' -o small.sim
+            """,
         run: { try shrink($0).rawValue })
 
     private static func shrink(_ arguments: Arguments) throws -> ExitCode {
-        guard let output = arguments.value("output") else { throw UsageError("shrink needs -o FILE") }
-        guard !arguments.operands.isEmpty else { throw UsageError("FILE is missing") }
-        let schedule = try DescriptionLines(arguments, options: []).read { $0 }.schedule()
-        guard var shrinker = Shrinker(schedule) else {
-            Console.say("No check fails in this schedule, so there is nothing to shrink.")
+        let schedule = try DescriptionLines(arguments, options: runOptions).read { try $0.schedule() }
+        guard let (small, result) = try schedule.shrunk() else {
+            Console.say("Nothing went wrong in this run, so there is nothing to shrink.")
             return .inconclusive
         }
-        shrinker.shrink()
-        try File.write(shrinker.schedule.text, to: output)
-        Console.say(Explanation.lines(shrinker.schedule, events: .max))
+        try arguments.write(small.text, toFileOf: "output")
+        Console.say(Explanation.lines(small, events: .max) + [""])
         Console.say(
-            "The check \(shrinker.oracle.rawValue) still fails, with \(shrinker.schedule.faults.count) of "
-                + "\(Format.count(schedule.faults.count, "fault")):\n  redlock-sim run \(output)")
+            "With \(small.faults.count) of \(Format.count(schedule.faults.count, "fault")), the run still has \(result):"
+        )
+        Console.say("  " + (try RunDescription(text: small.text).command()))
         return .asExpected
     }
 }

@@ -23,11 +23,11 @@ struct CommandTests {
             ("run --seed 0 --profile tolerated --mutant canary", 1), ("mutants --budget 1 elapsed-from-wall-clock", 1),
             ("sweep --seeds 10 --mutant list-switched-at-once", 1),
             // 2: the search is not complete.
-            ("explore plain-3 --time-limit 1ms", 2), ("coverage --seeds 0", 2),
+            ("explore plain-3 --time-limit 1ms", 2), ("coverage --seeds 0", 2), ("shrink --duration 1s", 2),
             // 64: invalid arguments.
             ("", 64), ("dance", 64), ("run --seed -1", 64), ("run --profile calm", 64), ("run --mutant none", 64),
             ("run --nodes 0", 64), ("sweep --seeds 0", 64), ("run /nowhere/at-all.sim", 64),
-            ("shrink SCENARIO", 64), ("run failover nonsense", 64),
+            ("shrink SCENARIO --expect held", 64), ("run failover nonsense", 64),
             ("explore nonsense", 64), ("explore --depth 0", 64),
         ] as [(String, Int32)])
     func exitCodes(line: String, expected: Int32) throws {

@@ -100,23 +100,7 @@ package struct Experiment: Sendable {
 
     /// A run without the faults and the time that it does not need to show a symptom.
     func shrunkRun(_ number: Int, showing symptom: Symptom) throws -> RunDescription {
-        var description = try description(ofRun: number).withFixedFaults()
-        var runsLeft = Self.shrinkLimit
-        func showsSymptom(_ candidate: RunDescription) -> Bool {
-            runsLeft -= 1
-            // A run that ends before its last fault has no schedule.
-            return runsLeft >= 0 && (try? symptom.isShown(candidate.schedule().simulate())) == true
-        }
-        // Late faults go first, so that the run can end early.
-        let needed = Array(description.faults.reversed()).shrunk { faults in
-            var candidate = description
-            candidate.faults = faults.reversed()
-            return showsSymptom(candidate)
-        }
-        description.faults = needed.reversed()
-        let shorter = description.setting("duration", to: nil)
-        let isShorter = try shorter.duration() < description.duration()
-        return isShorter && showsSymptom(shorter) ? shorter : description
+        try description(ofRun: number).shrunk(showing: symptom, budget: Self.shrinkLimit)
     }
 
     /// Whether the runs with this value would be the same if the setting were not given.

@@ -16,8 +16,58 @@ extension Array {
     }
 }
 
+extension RunDescription {
+    /// The same deployment and workload, without the faults and the time that a symptom does not need.
+    ///
+    /// - Parameter budget: The most runs to try.
+    func shrunk(showing symptom: Symptom, budget: Int) throws -> RunDescription {
+        var description = try withFixedFaults()
+        var runsLeft = budget
+        func keep(_ candidate: RunDescription) -> Bool {
+            runsLeft -= 1
+            // A run that ends before its last fault has no schedule.
+            guard runsLeft >= 0, (try? symptom.isShown(candidate.schedule().simulate())) == true else { return false }
+            description = candidate
+            return true
+        }
+        // A removal shifts later events, which can make another fault needless.
+        var before: Int
+        repeat {
+            before = description.faults.count
+            // Late faults go first, so that the run can end early.
+            _ = Array(description.faults.reversed()).shrunk { faults in
+                var candidate = description
+                candidate.faults = faults.reversed()
+                return keep(candidate)
+            }
+            let shorter = description.setting("duration", to: nil)
+            if try shorter.duration() < description.duration() { _ = keep(shorter) }
+        } while description.faults.count < before
+        return description
+    }
+}
+
+extension FaultSchedule {
+    /// A smaller run that still has the worst result of this one, and the name of that result; nil if nothing went wrong.
+    ///
+    /// A symptom says something about a deployment, so the settings stay. For a bug, any settings that show it will do.
+    package func shrunk() throws -> (schedule: FaultSchedule, result: String)? {
+        let outcome = simulate()
+        if outcome.verdict != .violated, let symptom = Symptom.all.first(where: { $0.isShown(outcome) }) {
+            let small = try RunDescription(text: text).shrunk(showing: symptom, budget: Shrinker.usualBudget)
+            return (try small.schedule(), symptom.title)
+        }
+        guard var shrinker = Shrinker(self) else { return nil }
+        shrinker.shrink()
+        return (shrinker.schedule, "a failure of the check \(shrinker.oracle.rawValue)")
+    }
+}
+
 /// Makes a failing schedule smaller: removes everything that is not needed for the same oracle to fail.
 package struct Shrinker {
+    /// The most runs to try.
+    package static let usualBudget = 3_000
+
     package private(set) var schedule: FaultSchedule
     package let oracle: Oracle
     private let isExplained: Bool
@@ -25,7 +75,7 @@ package struct Shrinker {
     private let budget: Int
 
     /// Nil if the schedule does not fail at all.
-    package init?(_ schedule: FaultSchedule, budget: Int = 3_000) {
+    package init?(_ schedule: FaultSchedule, budget: Int = usualBudget) {
         guard let worst = schedule.simulate().worst else { return nil }
         self.schedule = schedule
         oracle = worst.oracle
