@@ -71,6 +71,8 @@ struct DescriptionTests {
             ("run --lock textbook --at '1s break client 1'", "need --lock swift-redlock"),
             ("run --ttl 1s --ttl 2s", "twice"),
             ("run --lock fast", "swift-redlock or textbook"),
+            ("run --at '1s kill zone 4'", "`zone` is '4'"), ("run --nodes 3 --at '1s kill node 1,4'", "`zone 1` fits"),
+            ("run --every '20h kill node 1 for 2s..1s' --duration 1s", "a range like"),
             ("run --at '1s kill node 0'", "from 1 to 5"),
             ("run --nodes 3 --every '20h kill node 4' --duration 1s", "from 1 to 3"),
             ("run --at '1s skew node 1 by 1s for 5s'", "only `by` or `node`"),
@@ -164,6 +166,31 @@ struct DescriptionTests {
             "at 1s client 2 acquires\nat 3s client 2 releases\nat 5s client 3 acquires\n"
             + [2, 4, 6].map { "at \($0)s pause holder for 1ms\n" }.joined()
         #expect(try RunDescription(text: text).schedule().faults.map(\.clients) == [[1], [2]])
+    }
+
+    @Test(
+        "a zone has every third node, and a fault of an empty zone does not happen",
+        arguments: [(1, [[0]]), (3, [[0], [1, 2]]), (5, [[0, 3], [1, 4, 2]])])
+    func zones(nodes: Int, expected: [[Int]]) throws {
+        let description = try RunDescription(
+            text: "nodes \(nodes)\nat 1s pause zone 1\nat 2s partition client 1 from zones 2,3")
+        #expect(try description.schedule().faults.map(\.nodes) == expected)
+        #expect(description.command().hasSuffix("'1s pause zone 1' --at '2s partition client 1 from zone 2,3'"))
+    }
+
+    @Test(
+        "each fault draws its own length, and three and five nodes meet the same faults of zones",
+        arguments: ["any", "each"])
+    func randomZones(which: String) throws {
+        let faults = try [3, 5].map {
+            try RunDescription(text: "nodes \($0)\nduration 1m\nevery 2s kill zone \(which) for 100ms..12s").schedule()
+                .faults
+        }
+        let lengths = faults[0].map { $0.duration / Format.millisecond }
+        #expect(Set(lengths).count > 10 && lengths.allSatisfy { $0 >= 100 && $0 <= 12_000 })
+        #expect(faults[0].map(\.end) == faults[1].map(\.end))
+        #expect(faults[0].map(\.nodes.first) == faults[1].map(\.nodes.first))
+        #expect(Set(faults[1].map(\.nodes)) == [[0, 3], [1, 4], [2]])
     }
 
     @Test("a well-known scenario can be varied by name, and the next experiment in its folder leaves none of its files")

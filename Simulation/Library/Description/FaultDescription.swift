@@ -1,10 +1,12 @@
 import RedlockCommandSupport
 
-/// A fault as its user writes it: `TIME VERB node|client WHICH [PARAMETER VALUE]...`. ``FaultSyntax`` has the verbs.
+/// A fault as its user writes it: `TIME VERB node|zone|client WHICH [PARAMETER VALUE]...`. ``FaultSyntax`` has the verbs.
 package struct FaultDescription: Sendable {
     package static let timings = ["at", "every"]
     /// The most faults that one line may cause in a run.
     static let occurrenceLimit = 2_000
+    /// Nodes are assigned to the zones in turn, so a fault of a zone fits any number of nodes.
+    private static let zoneCount = 3
 
     static let options = [
         Option("at", value: .text("FAULT"), help: "a fault, such as '10s kill node 2 for 5s'; repeatable"),
@@ -20,13 +22,17 @@ package struct FaultDescription: Sendable {
     private let subject: String
     /// The values as they were written, including those of `node` and `client`.
     private var parameters: [String: String] = [:]
+    /// What the numbers of the parameter `node` count: `node` or `zone`.
+    private var nodeUnit = "node"
     /// The line as it was typed, for errors.
     private let quoted: String
 
     init(timing: String, text: String) throws {
         var words = text.replacing("without data", with: "data without").replacing("with data", with: "data with")
             .split(separator: " ").filter { $0 != "from" }
-            .map { ["nodes": "node", "clients": "client"][$0, default: String($0)] }
+            .map { ["nodes": "node", "zones": "zone", "clients": "client"][$0, default: String($0)] }
+        nodeUnit = words.contains("zone") ? "zone" : "node"
+        words.replace(["zone"], with: ["node"])
         if words.dropFirst(2).first == "holder" { words.insert("client", at: 2) }
         quoted = "--\(timing) '\(text)'"
         guard words.count >= 4, words.count.isMultiple(of: 2) else {
@@ -58,17 +64,22 @@ package struct FaultDescription: Sendable {
         let words =
             [time, verb, subject, parameters[subject, default: ""]] + others.filter { $0.hasPrefix("from") }
             + others.filter { !$0.hasPrefix("from") }.sorted()
-        return (timing, words.joined(separator: " "))
+        return (timing, words.joined(separator: " ").replacing(" node ", with: " \(nodeUnit) "))
     }
 
     /// One part, as it was written; nil if it was left out.
-    func part(_ key: String) -> String? { [timing: time, "fault": verb][key] ?? parameters[key] }
+    func part(_ key: String) -> String? {
+        [timing: time, "fault": verb, "zone": parameters["node"]][key, default: parameters[key]]
+    }
 
     /// Replaces one part, for an experiment: the time, the verb (`fault`) or a parameter.
     mutating func set(_ key: String, to value: String) {
         switch key {
         case timing: time = value
         case "fault": verb = value
+        case "node", "zone":
+            nodeUnit = key
+            parameters["node"] = value
         default: parameters[key] = value
         }
     }
@@ -95,7 +106,7 @@ package struct FaultDescription: Sendable {
         let syntax = try syntax().syntax
         guard let text = parameters[key] ?? syntax.parameters[key] else { return nil }
         guard !text.isEmpty else { throw UsageError("\(quoted): `\(key)` is missing, as in '\(syntax.example)'") }
-        return SettingValue(name: "\(quoted): `\(key)`", text: text)
+        return SettingValue(name: "\(quoted): `\(key.replacing("node", with: nodeUnit))`", text: text)
     }
 }
 
@@ -107,22 +118,23 @@ extension FaultDescription {
     /// How long a run must be for this fault to end, or to recur five times on average; in nanoseconds.
     func timeNeeded() throws -> Int64 {
         guard timing == "at" else { return try 5 * timeValue.time() }
-        return try timeValue.timeRange().upperBound + (value("for")?.time(or: ["forever": 0]) ?? 0)
+        return try timeValue.timeRange().upperBound + (value("for")?.timeRange(or: ["forever": 0]).upperBound ?? 0)
     }
 
-    /// Makes the random choices. Each result has one time, and names its nodes and clients.
+    /// Makes the random choices. Each result has one time and one length, and names its nodes and clients.
     ///
     /// The times do not depend on the lock or the workload, so all cells of an experiment meet the same faults.
     func occurrences(
         in options: SimulationOptions, until end: Int64, seed: UInt64, stream: Int
     ) throws -> [(at: Int64, fault: FaultDescription)] {
         // A mistake is refused for every seed, also if the fault never happens.
-        var widest = self
+        var lengths = Randomness(seed: seed, purpose: .experiment, index: stream, epoch: -1)
+        var widest = try drawingLength(using: &lengths)
         widest.time = "0s"
-        widest.parameters = parameters.mapValues { ["any", "each"].contains($0) ? "all" : $0 }
+        widest.parameters = widest.parameters.mapValues { ["any", "each"].contains($0) ? "all" : $0 }
         _ = try widest.fault(in: options)
 
-        let counts = [(key: "node", count: options.nodes), (key: "client", count: options.clients)]
+        let counts = [(key: "node", count: nodeUnits(in: options)), (key: "client", count: options.clients)]
         var sources = [self]
         for (key, count) in counts where parameters[key] == "each" {
             sources = sources.flatMap { source in (1...count).map { source.with(key, number: Int64($0)) } }
@@ -131,7 +143,7 @@ extension FaultDescription {
             var random = Randomness(seed: seed, purpose: .experiment, index: stream, epoch: index)
             return try times(in: options, until: end, atMost: Self.occurrenceLimit / sources.count, using: &random).map
             { time in
-                var fault = source
+                var fault = try source.drawingLength(using: &lengths)
                 fault.timing = "at"
                 fault.time = Format.argument(time)
                 for (key, count) in counts where parameters[key] == "any" {
@@ -140,6 +152,16 @@ extension FaultDescription {
                 return (time, fault)
             }
         }
+    }
+
+    /// How many nodes or zones there are to choose from.
+    private func nodeUnits(in options: SimulationOptions) -> Int { nodeUnit == "zone" ? Self.zoneCount : options.nodes }
+
+    private func drawingLength(using random: inout Randomness) throws -> FaultDescription {
+        guard let length = try value("for"), length.text.contains("..") else { return self }
+        var fault = self
+        fault.parameters["for"] = Format.argument(random.time(in: try length.timeRange()))
+        return fault
     }
 
     private func with(_ key: String, number: Int64) -> FaultDescription {
@@ -156,14 +178,20 @@ extension FaultDescription {
             guard range.upperBound < end || options.load == nil else {
                 throw UsageError("\(quoted) is after the end of the run; raise --duration")
             }
-            let offset = random.within(0...(range.upperBound - range.lowerBound) / Format.millisecond)
-            return [range.lowerBound + offset * Format.millisecond]
+            return [random.time(in: range)]
         }
         let mean = try timeValue.time(atLeast: Format.millisecond)
         guard end / mean <= limit else {
             throw UsageError("\(quoted) causes more than \(Self.occurrenceLimit) faults; lower --duration")
         }
         return random.poissonTimes(meanInterval: mean, until: end).map { $0 / Format.millisecond * Format.millisecond }
+    }
+}
+
+extension Randomness {
+    /// Draws in steps of a millisecond, so that the result is easy to read.
+    fileprivate mutating func time(in range: ClosedRange<Int64>) -> Int64 {
+        range.lowerBound + within(0...(range.upperBound - range.lowerBound) / Format.millisecond) * Format.millisecond
     }
 }
 
@@ -180,8 +208,12 @@ extension FaultDescription {
         let (syntax, kind) = try syntax()
         var fault = Fault(
             try value("data")?.choice() == Data.without ? .restartWithoutData : kind, at: try timeValue.time())
-        fault.nodes = try indices("node", count: options.nodes)
-        fault.clients = try indices("client", count: options.clients)
+        let units = nodeUnits(in: options)
+        let hint = "the nodes are spread over \(Self.zoneCount) zones, so `zone 1` fits any --nodes"
+        fault.nodes = try indices("node", count: units, hint: hint).flatMap {
+            stride(from: $0, to: options.nodes, by: units)
+        }
+        fault.clients = try indices("client", count: options.clients, hint: "--clients")
         if options.load != nil, let store = fault.nodes.map(options.store).first(where: { !syntax.stores.contains($0) })
         {
             throw UsageError(
@@ -209,9 +241,9 @@ extension FaultDescription {
     private static let textKeys = ["with", "policy"]
 
     /// Empty for the holder; see ``Fault/awaitsHolder``.
-    private func indices(_ key: String, count: Int) throws -> [Int] {
+    private func indices(_ key: String, count: Int, hint: String) throws -> [Int] {
         guard let value = try value(key), (key, value.text) != ("client", "holder") else { return [] }
-        return try value.indices(count: count, expected: "all, any, each, or numbers from 1 to \(count) (--\(key)s)")
+        return try value.indices(count: count, expected: "all, any, each, or numbers from 1 to \(count) (\(hint))")
     }
 
     /// The line that gives this fault.

@@ -178,12 +178,20 @@ package struct FaultSyntax: Sendable {
                 --at '10s..15s FAULT'    once, at a random time in this range
                 --every '30s FAULT'      at random times, 30 s apart on average (Poisson)
 
-            Which nodes or clients, counting from 1:
+            How long:
+                for 5s   for forever     always the same
+                for 100ms..12s           a random time in this range, drawn for each fault
+
+            Which nodes, zones or clients, counting from 1:
                 2   1,3   1-3   all      these, at the same time
                 any                      one, chosen at random each time
                 each                     all, each at its own random times
-              holder                   the client that holds a lock then, as in
-                                       `pause holder for 40s`; nothing happens if none does
+                holder                   the client that holds a lock then, if any, as in
+                                         `pause holder for 40s`
+
+            `zone` can replace `node` in any fault, as in `power-off zone any for 1m`. There
+            are three zones: nodes 1, 4, 7... are in zone 1, nodes 2, 5, 8... in zone 2, and
+            the others in zone 3. Clients are in no zone.
 
             Faults may overlap: a node or a client is down until the last one has ended.
             A node that is down forever returns with its next restart or failover.

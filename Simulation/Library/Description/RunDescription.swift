@@ -76,7 +76,9 @@ extension RunDescription {
     package func plan() throws -> FaultSchedule {
         guard settings["profile"] == nil else { return try randomSchedule() }
         var schedule = try scheduleWithoutEvents()
+        // With few nodes, a zone can be empty.
         let faults = try withFixedFaults().faults.map { try $0.fault(in: schedule.options) }
+            .filter { $0.kind.target == .client || !$0.nodes.isEmpty }
         schedule.faults = faults.flatMap { Self.ending($0, atNextRestartIn: faults) }
         schedule.script = try steps.map { try $0.step(in: schedule.options) }.sorted { $0.at < $1.at }
         if let late = try steps.first(where: { try $0.time() > schedule.stopAt }) {

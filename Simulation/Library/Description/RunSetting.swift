@@ -56,7 +56,7 @@ extension RunSetting {
             options.nodes = count
             options.stores = Array(options.stores.prefix(count))
             options.nodeRates = Array(options.nodeRates.prefix(count))
-        }.forUsers("N", default: "5", help: "independent nodes, at most 15"),
+        }.forUsers("N", default: "5", help: "independent nodes, spread over three zones; at most 15"),
         RunSetting("store", as: Notation<NodeStore>.word.list(separatedBy: "+"), get: { $0.stores }) {
             options, stores in
             options.stores = stores == [.redis] ? [] : stores

@@ -120,7 +120,7 @@ extension Experiment.Axis {
         guard !RunSetting.names.contains(name) else { return description.setting(name, to: value) }
         let key = name.split(separator: ".").suffix(1).joined()
         let indices = base.faults.indices.filter { [key, "\(base.faults[$0].verb).\(key)"].contains(name) }
-        let keys = Set(FaultSyntax.all.flatMap(\.parameters.keys) + FaultDescription.timings + ["fault"])
+        let keys = Set(FaultSyntax.all.flatMap(\.parameters.keys) + FaultDescription.timings + ["fault", "zone"])
         guard keys.contains(key), Set(indices.map { base.faults[$0].verb }).count == 1 else {
             throw UsageError(
                 "cannot vary '\(name)'. Name a setting such as ttl, or a fault of this run and one of its parts, as in "
