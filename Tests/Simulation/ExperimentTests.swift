@@ -33,6 +33,17 @@ struct ExperimentTests {
         #expect(try await simulator(command).text.contains("Two clients held"))
     }
 
+    @Test("state a constant result in one line instead of a chart")
+    func constant() async throws {
+        let simulator = try Simulator()
+        let columns = try await simulator.experiment(
+            "--ttl 2s --at '1s kill zone 1 for 3s..4s' --vary kill.zone=1,1-2 --vary nodes=3,5 --duration 5s --seeds 1")
+        #expect(columns["runs_with_lost_lock"] == ["0", "0", "1", "1"])
+        let page = try #require(simulator.folder.text(of: "out/index.html"))
+        #expect(page.contains("Runs with two holders: 0 % in every row.") && !page.contains("runs_with_overlap.svg"))
+        #expect(page.contains("runs_with_lost_lock.svg") && !page.contains("Runs with a lost lock:"))
+    }
+
     private static let examples =
         repositoryRoot + "/docs/experiments"
 

@@ -1,4 +1,6 @@
-// The folder of an experiment: results.csv, a chart for each column, a timeline for each failing cell, and index.html.
+import RedlockCommandSupport
+
+// The folder of an experiment: results.csv, a chart for each column that varies, a timeline for each failing cell, and index.html.
 
 extension ExperimentResult {
     package typealias File = (name: String, text: String)
@@ -27,25 +29,41 @@ extension ExperimentResult {
 
     private func timelineName(ofRun number: Int) -> String { "timeline-\(number / experiment.seeds + 1).html" }
 
-    private var charts: [File] {
+    /// A quantity, with a value for each row.
+    private struct Series {
+        let column: String
+        let title: String
+        let unit: String
+        let limit: Double
+        let isLogarithmic: Bool
+        let values: [Estimate?]
+
+        /// The line that replaces its chart; nil if the rows differ.
+        var constant: String? {
+            let texts = Set(values.map { $0.map { "\(title): \(Format.number($0.value)) \(unit)" } })
+            return texts.count == 1 ? texts.first?.map { "\($0.capitalizedFirst) in every row." } : nil
+        }
+    }
+
+    private var series: [Series] {
         let shares = Self.symptoms.prefix(3).map { symptom in
-            chart(symptom.column, title: "runs with \(symptom.title), %", limit: 100) {
-                Estimate(count: $0.count(symptom), of: $0.samples.count)
-            }
+            Series(
+                column: symptom.column, title: "runs with \(symptom.title)", unit: "%", limit: 100,
+                isLogarithmic: false,
+                values: rows.map { Estimate(count: $0.count(symptom), of: $0.samples.count) })
         }
         return shares
             + Metric.all.filter { isMeasured($0) && $0.column != Metric.availability.column }.map { metric in
-                chart(
-                    metric.column, title: "\(metric.title), \(metric.unit)", limit: metric.limit,
-                    isLogarithmic: metric.isLogarithmic
-                ) { $0.mean(metric) }
+                Series(
+                    column: metric.column, title: metric.title, unit: metric.unit, limit: metric.limit,
+                    isLogarithmic: metric.isLogarithmic, values: rows.map { $0.mean(metric) })
             }
     }
 
+    private var charts: [File] { series.filter { $0.constant == nil }.map(chart) }
+
     /// The first axis runs to the right, and each value of the second one is a line.
-    private func chart(
-        _ name: String, title: String, limit: Double, isLogarithmic: Bool = false, value: (Row) -> Estimate?
-    ) -> File {
+    private func chart(of series: Series) -> File {
         let axes = experiment.axes.enumerated().map { index, axis in
             Plot.Axis(
                 name: axis.name, labels: axis.values,
@@ -53,9 +71,9 @@ extension ExperimentResult {
         }
         let padded = axes + [Plot.Axis(), Plot.Axis()]
         let plot = Plot(
-            title: title, limit: limit, horizontal: padded[0], series: padded[1], values: rows.map(value),
-            isLogarithmic: isLogarithmic)
-        return (name + ".svg", plot.svg)
+            title: "\(series.title), \(series.unit)", limit: series.limit, horizontal: padded[0], series: padded[1],
+            values: series.values, isLogarithmic: series.isLogarithmic)
+        return (series.column + ".svg", plot.svg)
     }
 
     private var index: String {
@@ -76,6 +94,7 @@ extension ExperimentResult {
                 <p>\(Markup.escaped(caption))</p>
                 <p class="help">A timeline shows one run of its row, reduced to the faults that matter. The bars in the charts are
                 95 % confidence intervals. <a href="results.csv">results.csv</a> has all figures.</p>
+                <ul>\(Markup.elements("li", texts: series.compactMap(\.constant)))</ul>
                 \(charts.map { "<img src=\"\($0.name)\" alt=\"\($0.name.dropLast(4))\">" }.joined(separator: "\n"))
                 """)
     }
