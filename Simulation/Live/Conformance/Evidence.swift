@@ -126,9 +126,8 @@ extension Evidence {
 
     /// The first time that a lock had two holders, if any.
     func overlap(_ reason: String) -> Mistake? {
-        guard let time = measurements.overlaps.first?.lowerBound else { return nil }
-        // An overlap begins with the grant to the second holder.
-        return Mistake(reason, lock: requests.first { $0.grantedAt == time }?.lock ?? 1, at: time)
+        guard let overlap = measurements.overlaps.first else { return nil }
+        return Mistake(reason, lock: measurements.overlapResources[0] + 1, at: overlap.lowerBound)
     }
 
     /// The key that was watched in the end; nil if no key was seen.
@@ -138,7 +137,6 @@ extension Evidence {
     var keyWithoutExpiry: Finding.Place? {
         expiries.first(where: \.isNever).map { Finding.Place(lock: $0.lock, time: $0.seenAt) }
     }
-
 }
 
 // MARK: - Questions that throw if the script has missed its situation
