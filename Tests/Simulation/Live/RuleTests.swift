@@ -1,0 +1,97 @@
+import RedlockSimulation
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockLive
+
+/// A planted bug reaches only the first mistake that its rule looks for. These records reach the others, without servers.
+@Suite("The rules of a check, on written records", .throttled(.computation))
+struct RuleTests {
+    /// The records of a run on three nodes. Clients and locks count from 1, and times are in seconds.
+    private struct Run {
+        private var records: [LiveRecord] = []
+
+        mutating func ask(client: Int, lock: Int, at time: Double) {
+            report(.asked, client: client, lock: lock, at: time)
+        }
+
+        mutating func grant(client: Int, lock: Int, at time: Double, until end: Double) {
+            ask(client: client, lock: lock, at: time)
+            report(.granted, client: client, lock: lock, at: time, until: end)
+        }
+
+        mutating func report(_ kind: ClientReport.Kind, client: Int, lock: Int, at time: Double, until end: Double = 0)
+        {
+            var report = ClientReport(kind, at: Int64(time * 1e9))
+            report.resource = lock - 1
+            report.value = Int64(end * 1e9)
+            records.append(LiveRecord(.report(report), at: report.at, client: client - 1))
+        }
+
+        /// - Parameter expiries: When the key expires on each node.
+        mutating func read(lock: Int, at time: Double, expiries: [Double]) {
+            for (node, expiry) in expiries.enumerated() {
+                let contents: [LiveRecord.Content] = [
+                    .key(node: node, resource: lock - 1, ownerID: "owner"),
+                    .expiry(node: node, resource: lock - 1, key: "key", milliseconds: Int64((expiry - time) * 1e3)),
+                ]
+                records += contents.map { LiveRecord($0, at: Int64(time * 1e9)) }
+            }
+        }
+
+        func result(of name: String) throws -> Finding.Result {
+            let rule = try #require(Rule.all.first { $0.name == name })
+            let result = LiveResult(
+                verdict: LiveVerdict(), schedule: try RunDescription(text: rule.script(NodeCount(count: 3))).plan(),
+                notes: [], leaks: [], lateness: 0, isInterrupted: false, records: records, start: 0)
+            return try ConformanceCheck.judge(result, by: rule).result
+        }
+    }
+
+    @Test(
+        "A validity is compared with the keys of a quorum",
+        arguments: [([60, 59, 60], .passed), ([59, 60, 59], .failed), ([60, 60], .inconclusive)]
+            as [([Double], Finding.Result)])
+    func quorumOfKeys(expiries: [Double], result: Finding.Result) throws {
+        var run = Run()
+        run.grant(client: 1, lock: 1, at: 0, until: 60)
+        run.grant(client: 2, lock: 2, at: 0, until: 12)
+        run.read(lock: 1, at: 0.5, expiries: expiries)
+        run.read(lock: 2, at: 0.5, expiries: [12, 12, 12])
+        run.report(.extended, client: 2, lock: 2, at: 4, until: 16)
+        run.read(lock: 2, at: 4.5, expiries: [16, 16, 16])
+        #expect(try run.result(of: "lease-end") == result)
+    }
+
+    @Test("Two requests of one process must not hold a lock at once")
+    func reentrantLock() throws {
+        var run = Run()
+        run.grant(client: 1, lock: 1, at: 0, until: 30)
+        run.grant(client: 1, lock: 3, at: 5, until: 35)
+        run.grant(client: 1, lock: 3, at: 6, until: 36)
+        #expect(try run.result(of: "unique-owner") == .failed)
+    }
+
+    @Test("An error reply must not count as a renewal")
+    func renewalByErrors() throws {
+        var run = Run()
+        run.grant(client: 1, lock: 3, at: 0, until: 30)
+        run.grant(client: 2, lock: 2, at: 0, until: 4)
+        run.ask(client: 1, lock: 1, at: 2.5)
+        #expect(try run.result(of: "error-reply") == .passed)
+        run.report(.extended, client: 2, lock: 2, at: 3.5, until: 7.5)
+        #expect(try run.result(of: "error-reply") == .failed)
+    }
+
+    @Test(
+        "A lock that is free after a crash passes only if it had been renewed",
+        arguments: [(6.0, Finding.Result.passed), (4.0, .notApplicable)])
+    func crashWithoutRenewal(expiry: Double, result: Finding.Result) throws {
+        var run = Run()
+        run.grant(client: 1, lock: 1, at: 0, until: 4)
+        run.read(lock: 1, at: 0.5, expiries: [4, 4, 4])
+        run.read(lock: 1, at: 2.5, expiries: [expiry, expiry, expiry])
+        run.grant(client: 2, lock: 1, at: 9, until: 13)
+        #expect(try run.result(of: "after-crash") == result)
+    }
+}
