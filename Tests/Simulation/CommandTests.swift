@@ -102,4 +102,21 @@ struct CommandTests {
         #expect(log.hasPrefix("earlier\n") && log.contains("redlock-sim/run"))
         #expect(folder.text(of: "saved") != nil && folder.text(of: "other") == nil)
     }
+
+    @Test("keeps nothing of a longer file that it overwrites")
+    func overwriting() async throws {
+        let simulator = try Simulator()
+        try simulator.folder.write(String(repeating: "earlier\n", count: 100), to: "saved")
+        try await simulator("run --duration 1s --save saved")
+        #expect(simulator.folder.text(of: "saved")?.contains("earlier") == false)
+    }
+
+    @Test("an inconclusive run does not hide the unmet expectation of another file")
+    func worstCode() async throws {
+        let simulator = try Simulator()
+        let script = "nodes 1\nduration 4s\nat 0s client 1 acquires\n"
+        try simulator.folder.write(script + "at 2s delete node 1\nat 3s client 2 acquires", to: "two-holders")
+        try simulator.folder.write(script + "expect grants 2", to: "unmet")
+        #expect(try await simulator("run two-holders unmet").status == .exited(1))
+    }
 }

@@ -120,6 +120,13 @@ struct LiveCommandTests {
         #expect(try result.seconds("longest_without_grant") > 2)
     }
 
+    @Test("the time without a grant ends when the holder resumes", arguments: ["run", "live"])
+    func resumedHolder(subcommand: String) async throws {
+        let result = try await Simulator().result(
+            "\(subcommand) --nodes 1 --workload leader --at '2s pause holder for 500ms' --duration 7s")
+        #expect(try result.seconds("longest_without_grant") < 4)
+    }
+
     @Test("a script ends at its duration, even if a client still holds or waits", arguments: ["run", "live"])
     func duration(subcommand: String) async throws {
         let result = try await Simulator().result(

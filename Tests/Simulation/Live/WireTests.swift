@@ -165,4 +165,12 @@ struct WireTests {
         #expect(
             !schedule.faults.contains { $0.kind == .skewNode && $0.amount > 0 }, "nothing that is not tolerated")
     }
+
+    @Test(
+        "a SET is found under a key with a prefix or a suffix",
+        arguments: ["lock:redlock:live:3", "{redlock:live:3}:1"])
+    func decoratedKey(key: String) {
+        let words = ["SET", key, "owner", "NX", "PX", "100"].map { Array($0.utf8) }
+        #expect(WireOwnerID.find(in: words, resources: LiveKeys.resourcesByKey(count: 5))?.resource == 3)
+    }
 }
