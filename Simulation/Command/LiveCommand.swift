@@ -111,6 +111,7 @@ enum LiveRunner {
         setup.adapter = adapter
         setup.usesTLS = usesTLS
         setup.isInterrupted = { Interruption.isWanted }
+        setup.keyFormat = try KeyFormat(rehearsing: setup)
         if !isQuiet { setup.progress = { Console.progress($0) } }
         defer { if !isQuiet { Console.endProgress() } }
         return try LiveRun(setup).run()

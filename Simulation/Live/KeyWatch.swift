@@ -35,10 +35,9 @@ final class KeyWatch: Sendable {
         self.history = history
     }
 
-    /// - Parameter exampleKey: The key of one of the adapter's locks, if it is known.
-    func start(exampleKey: String?) {
+    func start(keyFormat: KeyFormat) {
         runOnThread { [self] in
-            watch(exampleKey: exampleKey)
+            watch((0..<options.resources).map(keyFormat.key))
             finished.send()
         }
     }
@@ -49,18 +48,15 @@ final class KeyWatch: Sendable {
         finished.wait()
     }
 
-    private func watch(exampleKey: String?) {
+    private func watch(_ keys: [String]) {
         var client: (BlockingClient, port: UInt16)?
         var known = Array(repeating: "", count: options.resources)
-        var finder = KeyFinder(example: exampleKey)
         var count = 0
         while !isStopped.withLock({ $0 }) {
             let start = MachineClock.now()
             let port = node.port
             if client?.port != port { client = (try? BlockingClient(port: port)).map { ($0, port) } }
             if keepsBusy { _ = client?.0.command("SET", "redlock-live-busy", "1", "PX", "1000") }
-            if options.lock == .adapter, let connection = client?.0 { finder.search(on: connection) }
-            let keys = (0..<options.resources).map(finder.key)
             let from = MachineClock.now()
             let answer = client?.0.command(["EVAL", Self.readScript, "\(keys.count)"] + keys)
             let to = MachineClock.now()
@@ -72,10 +68,7 @@ final class KeyWatch: Sendable {
                     record(value, of: resource, known: &known[resource], at: from)
                     if count % Self.expiryPeriod == 0 { checkExpiry(left, of: resource, value: value) }
                     guard options.scripted else { continue }
-                    history.add(
-                        LiveRecord(
-                            .expiry(node: node.index, resource: resource, key: keys[resource], milliseconds: left),
-                            at: to))
+                    history.add(LiveRecord(.expiry(node: node.index, resource: resource, milliseconds: left), at: to))
                 }
                 history.recordProbe(LiveHistory.Probe(from: from, to: to), of: node.index)
             case nil: client = nil

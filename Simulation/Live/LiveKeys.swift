@@ -4,8 +4,6 @@ internal import RedlockSimulation
 /// The names of the resources of a live run, and their keys on the nodes.
 enum LiveKeys {
     private static let stem = "redlock:live:"
-    /// For KEYS: matches every key that contains the name of a resource.
-    static let pattern = "*\(stem)*"
 
     static func key(of resource: Int) -> String { "\(stem)\(resource)" }
 

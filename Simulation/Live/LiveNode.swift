@@ -304,14 +304,11 @@ final class LiveNode: @unchecked Sendable {
         }
     }
 
-    func deleteKey(of resource: Int) {
-        current.command("DEL", LiveKeys.key(of: resource))
-    }
+    func delete(_ key: String) { current.command("DEL", key) }
 
-    /// Deletes whatever another library keeps under the name of a resource.
-    func deleteKeys(naming resource: Int) {
-        guard case .array(let keys) = current.command("KEYS", LiveKeys.pattern) else { return }
-        for case .string(let key) in keys where LiveKeys.resource(in: key) == resource { current.command("DEL", key) }
+    func keys(containing name: String) -> [String] {
+        guard case .array(let keys) = current.command("KEYS", "*\(name)*") else { return [] }
+        return keys.compactMap { if case .string(let key) = $0 { key } else { nil } }
     }
 
     /// The URL for a client of the node, through a proxy on this port.

@@ -30,7 +30,7 @@ struct LiveRecord: Sendable {
         /// A replica at the node's address is a primary now.
         case promoted(Int)
         /// The time that a key has left, as PTTL gives it. The record has the time of the answer.
-        case expiry(node: Int, resource: Int, key: String, milliseconds: Int64)
+        case expiry(node: Int, resource: Int, milliseconds: Int64)
         /// A key does not expire, or expires too late.
         case strangeExpiry(node: Int, resource: Int, milliseconds: Int64)
         /// These resources were not granted often enough after the healing. `stall` is the longest stall of this machine

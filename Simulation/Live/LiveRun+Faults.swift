@@ -142,12 +142,7 @@ extension LiveRun {
         case .delete:
             onNodes(of: fault) { node in
                 self.recordKeyLoss(of: node.index, isSeen: false)
-                let resource = Int(fault.amount) % self.options.resources
-                if self.options.lock == .adapter {
-                    node.deleteKeys(naming: resource)
-                } else {
-                    node.deleteKey(of: resource)
-                }
+                node.delete(self.setup.keyFormat.key(of: Int(fault.amount) % self.options.resources))
                 // A late deletion would hit the key of the next holder.
                 self.recordLateness(fault.at)
             }

@@ -24,8 +24,7 @@ package final class LiveRun {
         package var program: String
         /// The shell command that starts an ``Adapter``; nil for this library.
         package var adapter: String?
-        /// The key of one of the adapter's locks, if an earlier run has shown it.
-        var exampleKey: String?
+        package var keyFormat = KeyFormat()
         /// Used instead of servers of our own.
         package var cluster: ComposeCluster?
         /// Whether clients connect by TLS. Their proxies end it, so that commands can be checked.
@@ -106,7 +105,7 @@ package final class LiveRun {
         try startClients()
         try checkOffsets()
         watches = nodes.filter(\.isRedis).map { KeyWatch($0, options: options, history: history) }
-        for watch in watches { watch.start(exampleKey: setup.exampleKey) }
+        for watch in watches { watch.start(keyFormat: setup.keyFormat) }
         // A stalled machine delays the steps.
         let stall = try measureStall(during: play)
         lateness.withLock { $0 = max($0, stall) }

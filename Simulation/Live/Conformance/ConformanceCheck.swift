@@ -8,14 +8,6 @@ package struct ConformanceCheck: Sendable {
     /// How often a rule is tried while its result is inconclusive.
     private static let tries = 3
 
-    /// One lock comes and goes without any fault, so that its key can be told from the keys beside it.
-    private static let warmUp = """
-        clients 1
-        duration 4s
-        at 0s client 1 acquires ttl 2s renew off
-        at 1.5s client 1 releases
-        """
-
     package struct Entry: Sendable {
         package let rule: Rule
         package let finding: Finding
@@ -41,15 +33,13 @@ package struct ConformanceCheck: Sendable {
     package func run(_ rules: [Rule], jobs: Int, progress: @escaping @Sendable (Int) -> Void) throws
         -> ConformanceReport
     {
-        let exampleKey = try adapter.flatMap { _ in
-            Evidence(try play("nodes \(nodes)\n" + Self.warmUp, exampleKey: nil)).lockKey
-        }
-        let entries = Locked([0: try check(rules[0], exampleKey: exampleKey)])
+        let keyFormat = try KeyFormat(rehearsing: setup("nodes \(nodes)", keyFormat: KeyFormat()))
+        let entries = Locked([0: try check(rules[0], keyFormat: keyFormat)])
         onThreads(jobs, count: rules.count - 1) { index in
             progress(entries.withLock { $0.count })
             let rule = rules[index + 1]
             let entry: Entry
-            do { entry = try check(rule, exampleKey: exampleKey) } catch {
+            do { entry = try check(rule, keyFormat: keyFormat) } catch {
                 entry = Entry(rule: rule, finding: Finding(.inconclusive, "\(error)"))
             }
             entries.withLock { $0[index + 1] = entry }
@@ -57,26 +47,26 @@ package struct ConformanceCheck: Sendable {
         return ConformanceReport(check: self, entries: entries.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value))
     }
 
-    private func check(_ rule: Rule, exampleKey: String?) throws -> Entry {
+    private func check(_ rule: Rule, keyFormat: KeyFormat) throws -> Entry {
         guard nodes >= rule.fewestNodes else {
             return Entry(rule: rule, finding: Finding(.notApplicable, "it needs at least \(rule.fewestNodes) nodes"))
         }
         var entry = Entry(rule: rule, finding: Finding(.inconclusive, "the check was interrupted"))
         for _ in 0..<Self.tries where entry.finding.result == .inconclusive && !isInterrupted() {
-            let run = try play(rule.script(NodeCount(count: nodes)), exampleKey: exampleKey)
+            let run = try LiveRun(setup(rule.script(NodeCount(count: nodes)), keyFormat: keyFormat)).run()
             if !run.isInterrupted { entry = Entry(rule: rule, finding: try Self.judge(run, by: rule), run: run) }
         }
         return entry
     }
 
-    private func play(_ script: String, exampleKey: String?) throws -> LiveResult {
+    private func setup(_ script: String, keyFormat: KeyFormat) -> LiveRun.Setup {
         var setup = LiveRun.Setup(FaultSchedule(builtIn: script), program: executablePath)
         if adapter != nil { setup.schedule.options.lock = .adapter }
         setup.adapter = adapter
-        setup.exampleKey = exampleKey
+        setup.keyFormat = keyFormat
         setup.endsOnTime = true
         setup.isInterrupted = isInterrupted
-        return try LiveRun(setup).run()
+        return setup
     }
 
     static func judge(_ run: LiveResult, by rule: Rule) throws -> Finding {

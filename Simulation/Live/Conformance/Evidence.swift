@@ -43,12 +43,11 @@ struct Evidence {
     private struct Expiry {
         let node: Int
         let lock: Int
-        let key: String
         let seenAt: Int64
         let milliseconds: Int64
 
         var isNever: Bool { milliseconds == -1 }
-        /// The latest time at which the key can be due to expire.
+        /// The latest time at which the key can be due to expire. A missing key has a PTTL of -2, so it has just expired.
         var time: Int64 { isNever ? .max : seenAt + min(milliseconds, Int64(Int32.max)) * Format.millisecond }
     }
 
@@ -80,9 +79,9 @@ struct Evidence {
                     keys[last].until = min(keys[last].until, time)
                 }
                 if !ownerID.isEmpty { keys.append(Key(node: node, lock: resource + 1, from: time)) }
-            case .expiry(let node, let resource, let key, let milliseconds):
+            case .expiry(let node, let resource, let milliseconds):
                 let expiry = Expiry(
-                    node: node, lock: resource + 1, key: key, seenAt: record.at - result.start,
+                    node: node, lock: resource + 1, seenAt: record.at - result.start,
                     milliseconds: milliseconds)
                 expiries.append(expiry)
                 guard !expiry.isNever, let last = lastKey(of: resource, on: node), keys[last].firstExpiry == nil else {
@@ -129,9 +128,6 @@ extension Evidence {
         guard let overlap = measurements.overlaps.first else { return nil }
         return Mistake(reason, lock: measurements.overlapResources[0] + 1, at: overlap.lowerBound)
     }
-
-    /// The key that was watched in the end; nil if no key was seen.
-    var lockKey: String? { keys.last.flatMap { seen in expiries.last { $0.node == seen.node }?.key } }
 
     /// The first reading of a lock's key without an expiry.
     var keyWithoutExpiry: Finding.Place? {

@@ -45,6 +45,7 @@ extension Rule {
                 throw Finding(
                     .notApplicable, "the library granted no second request of a process before the first was released")
             }
+            _ = try run.isBusy(for: 2)
             return nil
         })
 
@@ -108,17 +109,18 @@ extension Rule {
         })
 
     /// One request meets the outage. Three follow it, because a connection from before the restart may fail one of them.
+    /// Lock 3 then shows whether the script for a release is loaded again.
     private static let afterRestart = Rule(
         name: "after-restart", summary: "a free lock must be granted once a restart and one TTL are over",
         script: { nodes in
             """
             nodes \(nodes.count)
             clients 1
-            workers 4
-            locks 2
+            workers 6
+            locks 3
             ttl 3s
             renew off
-            duration 13s
+            duration 16s
             at 0s client 1 acquires lock 2
             at 1s client 1 releases
             at 1.5s kill node all for 1s
@@ -126,13 +128,21 @@ extension Rule {
             at 6s client 1 acquires worker 2 wait 1s
             at 8s client 1 acquires worker 3 wait 1s
             at 10s client 1 acquires worker 4 wait 2s
+            at 12s client 1 acquires lock 3 worker 5 ttl 30s
+            at 13s client 1 releases worker 5
+            at 14s client 1 acquires lock 3 worker 6 wait 1s
             """
         },
         judge: { run in
             try run.grant(to: 1, lock: 2, by: 0.9)
-            guard run.grantTimes(of: 1).isEmpty else { return nil }
-            return Mistake(
-                "none of three requests was granted in the 10 s after a restart", at: try run.request(of: 1).askedAt)
+            guard !run.grantTimes(of: 1).isEmpty else {
+                return Mistake(
+                    "none of three requests was granted in the 10 s after a restart", at: try run.request(of: 1).askedAt
+                )
+            }
+            try run.grant(to: 1, lock: 3, by: 12.9)
+            guard run.grantTimes(of: 3).count < 2 else { return nil }
+            return Mistake("after a restart, a release no longer freed the lock", lock: 3, at: 13 * Format.second)
         })
 
     private static let afterCrash = Rule(

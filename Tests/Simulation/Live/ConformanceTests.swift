@@ -82,8 +82,14 @@ struct ConformanceTests {
 
     @Test("A rule that cannot see the keys is inconclusive", .slowInCI("it needs Python"))
     func hiddenKeys() async throws {
-        let outcome = try await Simulator()("check --client '\(Self.lock) hashed-keys' --nodes 1 atomic-expiry")
+        let outcome = try await Simulator()("check --client '\(Self.lock) hashed-keys lock:' --nodes 1 atomic-expiry")
         #expect(outcome.status == .exited(2), "\(outcome.text)")
+    }
+
+    @Test("A release script that is loaded only once is found", .slowInCI("it needs Python"))
+    func releaseScript() async throws {
+        let outcome = try await check("--client '\(Self.lock) release-script' --nodes 1 after-restart", in: Simulator())
+        #expect(outcome.text.contains("a release no longer freed the lock"), "\(outcome.text)")
     }
 
     @Test("The help lists the rules")

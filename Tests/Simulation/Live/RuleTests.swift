@@ -33,7 +33,7 @@ struct RuleTests {
             for (node, expiry) in expiries.enumerated() {
                 let contents: [LiveRecord.Content] = [
                     .key(node: node, resource: lock - 1, ownerID: "owner"),
-                    .expiry(node: node, resource: lock - 1, key: "key", milliseconds: Int64((expiry - time) * 1e3)),
+                    .expiry(node: node, resource: lock - 1, milliseconds: Int64((expiry - time) * 1e3)),
                 ]
                 records += contents.map { LiveRecord($0, at: Int64(time * 1e9)) }
             }

@@ -43,6 +43,8 @@ def set_key(port, key, owner, ttl):
 
 
 def as_owner(port, is_checked, owner, command, key, *rest):
+    if BUG == "release-script":
+        return call(port, "EVALSHA", hashlib.sha1(IF_OWNER.encode()).hexdigest(), 1, key, owner, command, *rest)
     return call(port, "EVAL", IF_OWNER, 1, key, owner, command, *rest) if is_checked else call(port, command, key, *rest)
 
 
@@ -63,8 +65,9 @@ def acquire(key, ttl, deadline):
 
 
 def hold(op, id, key, ttl_ms, wait_ms, renew):
-    if PREFIX:  # A shorter key beside the lock, as a fencing counter may be.
-        threading.Thread(target=on_all, args=(call, "SET", "n:" + key, 1, "EX", 3600), daemon=True).start()
+    if PREFIX:  # Shorter keys beside the lock, as a fencing counter and the mark of a waiter may be.
+        for name, life in ("n:", 3600000), ("w:", 200):
+            threading.Thread(target=on_all, args=(call, "SET", name + key, 1, "PX", life), daemon=True).start()
     key = hashlib.sha1(key.encode()).hexdigest() if BUG == "hashed-keys" else PREFIX + key
     owner, valid_until = acquire(key, ttl_ms, time.time() + wait_ms / 1000)
     if not owner:
@@ -82,7 +85,8 @@ def hold(op, id, key, ttl_ms, wait_ms, renew):
         on_all(as_owner, BUG != "release-owner", owner, "DEL", key)
 
 
-on_all(call, "SCRIPT", "LOAD", SET)
+for script in SET, IF_OWNER:
+    on_all(call, "SCRIPT", "LOAD", script)
 for line in sys.stdin:
     message = json.loads(line)
     if message["op"] == "ping":
