@@ -77,7 +77,7 @@ enum LiveScenarioCommand {
             }
             return (padded + cells.dropFirst(3)).joined(separator: "  ")
         }
-        Console.say(row(["scenario", "simulated", "live", "as expected"]))
+        Console.say(row(["scenario", "simulated", "live", "passed"]))
         var codes: [ExitCode] = scenarios.isEmpty ? [.inconclusive] : []
         for (index, scenario) in scenarios.enumerated() {
             let simulated =

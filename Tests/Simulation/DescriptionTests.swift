@@ -16,11 +16,11 @@ struct DescriptionTests {
                 "Within the", 0
             ),
             (
-                "--nodes 1 --at '10s failover node 1 for 30s'", "1 job lost the lock; no lock was granted for 4",
+                "--nodes 1 --at '10s failover node 1 for 30s'", "A job lost the lock; no lock was granted for 4",
                 "Within the", 0
             ),
             ("--nodes 1 --fencing off --at '10s restart node 1'", "the job survived", "Within the", 0),
-            ("--nodes 1 --at '10s kill client 1'", "1 job lost the lock", "Within the", 0),
+            ("--nodes 1 --at '10s kill client 1'", "A job lost the lock", "Within the", 0),
             ("--nodes 1 --at '10s pause client 1 for 40s'", "1 stale write", "The holder was paused", 2),
             ("--nodes 1 --at '10s pause client 1 for 40s' --fencing on", "fencing refused 1", "Within the", 0),
             ("--nodes 1 --lock textbook --at '1s kill node 1 for 1s'", "Two clients held", "Not safe", 2),
@@ -33,7 +33,7 @@ struct DescriptionTests {
             ),
             ("--nodes 1 --workload leader --ttl 2m --at '1s kill client 1'", "granted for 119 s.", "Within the", 0),
             ("--nodes 1 --at '1s kill client 1' --duration 9s", "for 8 s, until the run ended", "Within the", 0),
-            ("--nodes 1 --latency 300ms --at '9s kill client 1' --seed 2", "1 job lost the lock", "Within the", 0),
+            ("--nodes 1 --latency 300ms --at '9s kill client 1' --seed 2", "A job lost the lock", "Within the", 0),
             (
                 "--nodes 1 --workload job --rate 1/6s --work 1s --at '2s kill client 2' --duration 1m", "10 granted",
                 "Within the", 0

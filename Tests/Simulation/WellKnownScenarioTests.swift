@@ -25,4 +25,11 @@ struct WellKnownScenarioTests {
             "restart-without-persistence --vary kill.for=200ms,1s,2s --seeds 5")
         #expect(columns["runs_with_overlap"]?.map { $0 == "0" } == [false, false, true])
     }
+
+    @Test("show the refused write in the timeline of an experiment")
+    func refusedWrite() async throws {
+        let simulator = try Simulator()
+        _ = try await simulator("experiment kleppmann-pause --vary fencing=off,on --seeds 2 --out out")
+        #expect(simulator.folder.text(of: "out/timeline-2.html")?.contains("The resource refused 1 late write") == true)
+    }
 }

@@ -26,7 +26,9 @@ package struct ExperimentResult: Sendable {
     let experiment: Experiment
     package let rows: [Row]
 
-    static let symptoms: [Symptom] = [.overlap, .lostLock, .staleWrite, .failedRequest, .unfinishedOutage, .bug]
+    static let symptoms: [Symptom] = [
+        .overlap, .lostLock, .staleWrite, .fencedWrite, .failedRequest, .unfinishedOutage, .bug,
+    ]
 
     /// - Parameter samples: Those of all runs, or of some. The rows end before the first cell that is not complete.
     package init(_ experiment: Experiment, samples: [Experiment.Sample]) {

@@ -5,7 +5,7 @@ struct Symptom: Sendable {
     let isShown: @Sendable (Outcome) -> Bool
 
     /// Those that a timeline is drawn for. The worst comes first.
-    static let all = [bug, overlap, staleWrite, lostLock, failedRequest, unfinishedOutage]
+    static let all = [bug, overlap, staleWrite, fencedWrite, lostLock, failedRequest, unfinishedOutage]
 
     static let bug = Symptom(column: "runs_with_bug", title: "a bug") { $0.verdict == .violated }
     static let overlap = Symptom(column: "runs_with_overlap", title: "two holders") {
@@ -13,6 +13,9 @@ struct Symptom: Sendable {
     }
     static let staleWrite = Symptom(column: "runs_with_stale_write", title: "a stale write") {
         $0.measurements.staleWrites > 0
+    }
+    static let fencedWrite = Symptom(column: "runs_with_fenced_write", title: "a write refused by fencing") {
+        $0.measurements.fencedWrites > 0
     }
     static let lostLock = Symptom(column: "runs_with_lost_lock", title: "a lost lock") { $0.measurements.lostLocks > 0 }
     static let unfinishedOutage = Symptom(column: "runs_ending_in_outage", title: "an outage until the end") {

@@ -28,7 +28,10 @@ package struct RunReport: Sendable {
             (!measured.overlaps.isEmpty, "two clients held the lock for \(Format.measured(measured.overlapTime))"),
             (measured.staleWrites > 0, "the resource accepted \(Format.count(measured.staleWrites, "stale write"))"),
             (measured.fencedWrites > 0, "the resource refused \(Format.count(measured.fencedWrites, "late write"))"),
-            (measured.lostLocks > 0, "\(Format.count(measured.lostLocks, holder)) lost the lock"),
+            (
+                measured.lostLocks > 0,
+                "a \(holder) lost the lock\(measured.lostLocks > 1 ? " \(measured.lostLocks) times" : "")"
+            ),
             (measured.failedRequests > 0, "\(Format.count(measured.failedRequests, "request")) failed"),
             (measured.longestWithoutGrant >= Format.second, "no lock was granted for \(outage)"),
             (
@@ -37,7 +40,7 @@ package struct RunReport: Sendable {
             ),
             (
                 !waits && measured.unansweredRequests > schedule.options.clients && schedule.options.load != nil,
-                "\(measured.unansweredRequests) requests got no answer"
+                "\(measured.unansweredRequests) requests were still open when the run ended"
             ),
             (measured.requests == 0, "no client made a request"),
         ].filter(\.0).map(\.1)

@@ -106,7 +106,7 @@ enum TimelineScript {
             layer("quarantine", span => labelledBar(span, y(span.lane) + 23, 15)),
             layer("violation", span => bar(span, top, bottom - top)),
             ...Object.entries(symbols).map(([kind, [symbol]]) => layer(kind, span =>
-              `<text class="bad" x="${x(span.from)}" y="${y(span.lane) + 37}" text-anchor="middle">${symbol}${title(span)}</text>`)),
+              `<text class="bad" x="${x(span.from)}" y="${y(span.lane) + (kind.endsWith("-write") ? 20 : 37)}" text-anchor="middle">${symbol}${title(span)}</text>`)),
             "</svg>",
           ].join("");
           element("legend").innerHTML = legend(spans);
