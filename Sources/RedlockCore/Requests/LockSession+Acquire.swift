@@ -8,7 +8,7 @@ extension LockSession {
         case refused(Refusal)
     }
 
-    /// Sends `SET key ownerID NX PX ttl` to all nodes, or the script that also heeds waiters and fencing.
+    /// Sends `SET key ownerID NX PX ttl` to all nodes, or the script that also handles waiters and fencing.
     mutating func acquire(_ acquisition: Verb.Acquisition, effects: inout Effects) -> Outcome? {
         machine.beginAttempt(as: effects.newOwnerID(), proposedToken: acquisition.proposedToken, at: effects.context)
         // A first plain attempt has nothing to reset, and a write would allocate the box.
