@@ -28,7 +28,7 @@ private struct JSONReader {
     mutating func readDocument() throws(JSON.ParseError) -> JSON {
         let value = try readValue(depth: 0)
         skipSpace()
-        guard position == bytes.count else { throw error("something follows the document") }
+        guard position == bytes.count else { throw error("unexpected data after the document") }
         return value
     }
 
@@ -43,7 +43,7 @@ private struct JSONReader {
 
     private mutating func peek() throws(JSON.ParseError) -> UInt8 {
         skipSpace()
-        guard position < bytes.count else { throw error("it ends too soon") }
+        guard position < bytes.count else { throw error("unexpected end of input") }
         return bytes[position]
     }
 
@@ -53,7 +53,7 @@ private struct JSONReader {
     }
 
     private mutating func readValue(depth: Int) throws(JSON.ParseError) -> JSON {
-        guard depth <= Self.maximumDepth else { throw error("it is nested more than \(Self.maximumDepth) deep") }
+        guard depth <= Self.maximumDepth else { throw error("nesting exceeds \(Self.maximumDepth) levels") }
         switch try peek() {
         case UInt8(ascii: "{"):
             var members: [JSON.Member] = []
@@ -62,7 +62,7 @@ private struct JSONReader {
                 let key = try reader.readString()
                 try reader.expect(":")
                 guard !members.contains(where: { $0.key == key }) else {
-                    throw reader.error("the key \"\(key)\" is there twice")
+                    throw reader.error("duplicate key \"\(key)\"")
                 }
                 guard members.count < Self.maximumMembers else {
                     throw reader.error("an object has more than \(Self.maximumMembers) keys")
@@ -102,7 +102,7 @@ private struct JSONReader {
     }
 
     private mutating func readLiteral(_ word: String, value: JSON) throws(JSON.ParseError) -> JSON {
-        guard bytes[position...].starts(with: word.utf8) else { throw error("an unknown word") }
+        guard bytes[position...].starts(with: word.utf8) else { throw error("invalid literal") }
         position += word.utf8.count
         return value
     }
@@ -114,10 +114,10 @@ private struct JSONReader {
         }
         let text = String(decoding: bytes[start..<position], as: UTF8.self)
         if position < bytes.count, [UInt8(ascii: "."), UInt8(ascii: "e"), UInt8(ascii: "E")].contains(bytes[position]) {
-            throw error("numbers are whole: no fraction, no exponent")
+            throw error("numbers must be integers, without a fraction or exponent")
         }
         guard let number = Int64(text) else {
-            throw error(text.isEmpty ? "a value is missing" : "\(text) is no number that fits into 64 bits")
+            throw error(text.isEmpty ? "a value is missing" : "\(text) is not a 64-bit integer")
         }
         return .number(number)
     }
@@ -126,22 +126,22 @@ private struct JSONReader {
         position += 1
         var content: [UInt8] = []
         while true {
-            guard position < bytes.count else { throw error("a string does not end") }
+            guard position < bytes.count else { throw error("unterminated string") }
             let byte = bytes[position]
             position += 1
             switch byte {
             case UInt8(ascii: "\""):
-                guard let text = String(validating: content, as: UTF8.self) else { throw error("it is not UTF-8") }
+                guard let text = String(validating: content, as: UTF8.self) else { throw error("invalid UTF-8") }
                 return text
             case UInt8(ascii: "\\"): try readEscape(into: &content)
-            case 0..<0x20: throw error("a control character in a string")
+            case 0..<0x20: throw error("unescaped control character in a string")
             default: content.append(byte)
             }
         }
     }
 
     private mutating func readEscape(into content: inout [UInt8]) throws(JSON.ParseError) {
-        guard position < bytes.count else { throw error("a string does not end") }
+        guard position < bytes.count else { throw error("unterminated string") }
         let byte = bytes[position]
         position += 1
         switch byte {
@@ -158,17 +158,17 @@ private struct JSONReader {
                 units.append(try readCodeUnit())
             }
             guard let text = String(validating: units, as: UTF16.self) else {
-                throw error("half of a surrogate pair is no character")
+                throw error("unpaired surrogate")
             }
             content += text.utf8
-        default: throw error("an unknown escape")
+        default: throw error("invalid escape sequence")
         }
     }
 
     private mutating func readCodeUnit() throws(JSON.ParseError) -> UInt16 {
         let digits = String(decoding: bytes[position...].prefix(4), as: UTF8.self)
         guard digits.utf8.count == 4, let unit = UInt16(digits, radix: 16) else {
-            throw error("\\u\(digits) is no character")
+            throw error("\\u\(digits) is not a valid Unicode escape")
         }
         position += 4
         return unit
