@@ -66,7 +66,7 @@ final class Acquisition {
         var rest = [UInt8]("\(LeaseTicket(lease))\n".utf8)[...]
         while !rest.isEmpty {
             MainLoop.shared.takePendingSignals()
-            guard signal == nil, lease.isValid else { return "its lease has ended" }
+            guard signal == nil, lease.isValid else { return "the lease is no longer valid" }
             // A writable pipe takes a whole ticket, so the write does not block.
             var entry = pollfd(fd: STDOUT_FILENO, events: Int16(POLLOUT), revents: 0)
             guard unsafe poll(&entry, 1, 0) == 1 else {
@@ -83,7 +83,7 @@ final class Acquisition {
     }
 
     private func fail(_ problem: String) -> Int32 {
-        log.failure("the ticket cannot be written: \(problem); the lock is not held", code: "outputFailed")
+        log.failure("could not write the ticket: \(problem); the lock is not held", code: "outputFailed")
         return ExitCode.outputFailed
     }
 }

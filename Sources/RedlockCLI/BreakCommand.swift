@@ -6,20 +6,20 @@ import RedlockPlatform
 /// `redlock break`: takes a lock away from a holder that does not release it.
 enum BreakCommand {
     static let subcommand = Subcommand(
-        "break", operands: "RESOURCE...", summary: "deletes a lock, although its holder may still be running",
+        "break", operands: "RESOURCE...", summary: "deletes a lock, even if its holder is still running",
         options: ReadOnlyClient.options + [
             .init("owner", value: .text("ID"), help: "the owner ID that `redlock status` prints; required").also(
                 "token"),
             .init("if-holder", value: .text("TEXT"), help: "only if the name of the holder contains TEXT"),
-            .init("yes", short: "y", help: "do not ask on a terminal"),
+            .init("yes", short: "y", help: "do not ask for confirmation"),
         ],
         notes: """
-            Stop the holder instead if you can: it learns of this only with its next
-            renewal, and works until then beside the next holder. Only the lease with
-            this owner ID ends, never that of a successor. It also removes a reader or a
-            permit, and ends a minimum hold.
+            Stop the holder instead if you can: it notices the loss only at its next
+            renewal, and may overlap with the next holder until then. Only the lease with
+            this owner ID is deleted, never a later one. This also works for a reader, a
+            permit or a minimum hold.
             exit: 0 done, 1 no key has this owner ID, 64 wrong arguments, 69 not enough
-              nodes answer, 75 the holder has another name
+              nodes answer, 75 --if-holder does not match
             """,
         run: { try await run($0) })
 
@@ -42,7 +42,7 @@ enum BreakCommand {
             }
             let needsConfirmation = !arguments.has("yes") && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1
             if needsConfirmation, !before.isEmpty {
-                Console.complain("\(before.lines)\nIts holder may work on for up to 5 s. Take the lock away? [y/N]")
+                Console.complain("\(before.lines)\nThe holder may keep working for up to 5 s. Break the lock? [y/N]")
                 guard await isConfirmed() else {
                     Console.complain("nothing was changed")
                     return ExitCode.free
@@ -63,10 +63,10 @@ enum BreakCommand {
             if deleted > 0 || isStillHeld {
                 Console.say("deleted on \(deleted) of \(redlock.nodes.count) nodes. Now \(after.lines)")
             } else {
-                Console.say("no node that answers has a key with this owner ID; \(after.lines)")
+                Console.say("no responding node has a key with this owner ID; \(after.lines)")
             }
             if isStillHeld {
-                Console.complain("redlock break: too few nodes deleted the key; `redlock doctor` says why")
+                Console.complain("redlock break: too few nodes deleted the key; run `redlock doctor` for details")
             }
             let isUnclear = after.contains { $0.state == .unclear }
             if isStillHeld || isUnclear { return ExitCode.unavailable }

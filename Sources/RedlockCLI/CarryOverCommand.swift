@@ -12,9 +12,9 @@ enum CarryOverCommand {
         options: ReadOnlyClient.options + [ClientOptions.quarantine],
         notes: """
             Give both lists of nodes: REDLOCK_NODES='old,old,old | new,new,new'.
-            It copies to every node that lacks them, old ones too.
-            With one list, it fills a server that was replaced by an empty one.
-            It searches all keys; RESOURCE limits that. It can be run again.
+            Records and holds are copied to every node that lacks them, old or new.
+            Give a single list to fill an empty replacement server.
+            Scans all keys unless RESOURCE is given. Safe to run again.
             exit: 0 the new list has everything, 64 wrong arguments, 69 incomplete
             """,
         run: { try await run($0) })
@@ -69,7 +69,7 @@ enum CarryOverCommand {
             for (resource, state) in zip(resources, try await redlock.carryOver(resources, recovery: recovery)) {
                 if case .unconfirmed = state.before {
                     Console.complain(
-                        "redlock admin carry-over: '\(resource)' is copied from a minority, because nodes are away; if it is stale, use `redlock break`"
+                        "redlock admin carry-over: '\(resource)' is copied from a minority because some nodes are unavailable; if it is stale, use `redlock break`"
                     )
                 }
                 switch state.after {
@@ -84,11 +84,11 @@ enum CarryOverCommand {
         guard let first = missing.first else { return 0 }
         return fail(
             "\(missing.count) could not be copied or read, such as '\(first)'; `redlock status` shows its keys. "
-                + "A key that is in the way must expire first")
+                + "Any conflicting key must expire first")
     }
 
     private static func fail(_ message: String) -> Int32 {
-        Console.complain("redlock admin carry-over: \(message). Remove no node until this succeeds.")
+        Console.complain("redlock admin carry-over: \(message). Do not remove any node until this succeeds.")
         return ExitCode.unavailable
     }
 }

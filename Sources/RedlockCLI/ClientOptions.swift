@@ -6,7 +6,7 @@ import RedlockPlatform
 /// The options of all subcommands that hold locks, and the settings that they mean.
 enum ClientOptions {
     static let quarantine = Option(
-        "quarantine", value: .text("TIME|off"), help: "after data loss (3s if it looks new, else 36-66s)"
+        "quarantine", value: .text("TIME|off"), help: "wait after a node loses data (36-66s; 3s if the node looks new)"
     )
     .orVariable(
         "REDLOCK_QUARANTINE")
@@ -14,12 +14,13 @@ enum ClientOptions {
         NodeOptions.options
         + [
             quarantine,
-            Option("node-timeout", value: .text("TIME"), help: "after which a node counts as late (500ms)").orVariable(
-                "REDLOCK_NODE_TIMEOUT"),
-            Option("connect-timeout", value: .text("TIME"), help: "time to connect and sign in (2s)").orVariable(
+            Option("node-timeout", value: .text("TIME"), help: "time until a node's reply counts as late (500ms)")
+                .orVariable(
+                    "REDLOCK_NODE_TIMEOUT"),
+            Option("connect-timeout", value: .text("TIME"), help: "time to connect and authenticate (2s)").orVariable(
                 "REDLOCK_CONNECT_TIMEOUT"),
         ].under(NodeOptions.heading)
-    static let holder = Option("holder", value: .text("TEXT"), help: "name on the nodes, after host and process")
+    static let holder = Option("holder", value: .text("TEXT"), help: "label added to the holder's host and pid")
     /// Thirty years.
     static let forever = Duration.seconds(262_800 * 3_600)
 

@@ -106,7 +106,7 @@ extension Finding.Code {
     /// The code as shown in the table.
     fileprivate var label: String {
         switch self {
-        case .signIn: "no sign-in"
+        case .signIn: "auth failed"
         case .database: "no database"
         case .notRedis: "not Redis"
         case .otherNames: "keys denied"

@@ -4,10 +4,10 @@ import RedlockCommandSupport
 /// `redlock doctor`: reports the state of the nodes, the risks, and what to change.
 enum DoctorCommand {
     static let subcommand = Subcommand(
-        "doctor", summary: "reports problems of the nodes, and what to change",
+        "doctor", summary: "checks the nodes for problems and suggests fixes",
         options: DoctorArguments.declared,
         notes: """
-            It changes nothing on the nodes and sets no key.
+            This command changes nothing on the nodes and sets no keys.
             exit: 0 fine, 1 warnings or unknown, 69 no quorum, 64 wrong arguments
             example: redlock doctor --node redis://a --node redis://b --node redis://c
             """,

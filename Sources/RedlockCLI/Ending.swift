@@ -8,7 +8,7 @@ enum Ending {
     static func end(_ status: Exit) -> Never {
         let failure = Console.writeFailure
         if let failure {
-            Console.complain("redlock: its output cannot be written: \(describeError(failure))")
+            Console.complain("redlock: could not write to standard output: \(describeError(failure))")
         }
         Console.flush()
         MainLoop.shared.takePendingSignals()

@@ -92,19 +92,19 @@ struct EventLog: Sendable {
         case .acquired, .lost: isLost.withLock { $0 = event.kind == .lost }
         case .releaseFailed where !isLost.withLock({ $0 }):
             Console.complain(
-                "redlock: lock '\(event.resource ?? "")' may stay held until its TTL ends: \(reason)")
+                "redlock: lock '\(event.resource ?? "")' may stay held until its TTL expires: \(reason)")
         case .sameServer, .nodeEvicts, .nodeUnverified:
             // The set-up has a mistake, and is less safe than it seems.
             if let node = event.node { Console.complain("redlock: \(node): \(reason)") }
         case .runFailed:
             let next =
-                event.code == .attemptsExhausted ? "no attempt is left" : "the run can be started again"
+                event.code == .attemptsExhausted ? "no attempts left" : "the run can be retried"
             Console.complain(
                 "redlock: attempt \(event.runAttempt ?? 1) of run '\((event.run ?? "").excerpt())' failed: \(reason); \(next)"
             )
         case .runDelayed:
             Console.complain(
-                "redlock: the previous attempt has failed; retrying in \(LockStatus.seconds(event.retryIn ?? .zero))")
+                "redlock: the previous attempt failed; retrying in \(LockStatus.seconds(event.retryIn ?? .zero))")
         case .runSkipped: Console.complain("redlock: skipped run \(event.run ?? ""): \(reason)")
         case .noProgress: Console.complain("redlock: \(reason)")
         default: break
@@ -185,7 +185,7 @@ extension EventLog {
         let advice =
             signalsAll
             ? ""
-            : ". Workers may be finishing their tasks. Use --signal-all only if a shell script holds the signal back"
+            : ". Workers may be finishing their tasks. Use --signal-all only if a shell script does not forward the signal"
         let message =
             switch delay {
             case .commandStopping: "waiting for the command to stop\(list)\(advice)"
@@ -200,7 +200,7 @@ extension EventLog {
     func hint(for code: RedlockError.Code) -> String {
         switch code {
         case .heldByAnother: "`--wait TIME` waits longer; `redlock status NAME` shows the details"
-        case .unavailable, .accessDenied: "`redlock doctor` reports problems of the nodes, and what to change"
+        case .unavailable, .accessDenied: "run `redlock doctor` to diagnose the nodes"
         case .expired: "the nodes answer too slowly for this lock: use a longer --ttl and --quarantine, or closer nodes"
         default: ""
         }
@@ -228,7 +228,7 @@ extension EventLog {
     ///
     /// - Parameter isUnexpected: Whether to print it in the quiet format too.
     func leftToOthers(_ run: ScheduledRun, of job: Resource, isDone: Bool, isUnexpected: Bool = false) {
-        let state = isDone ? "is done already; --rerun runs it again" : "is running in another process"
+        let state = isDone ? "is already done; use --rerun to run it again" : "is running in another process"
         let text = "run '\(run.name.printable)' of '\(job)' \(state)"
         if isUnexpected, format == .quiet { Console.complain("redlock: \(text)") }
         note(text, event: isDone ? "alreadyDone" : "alreadyRunning") {

@@ -27,10 +27,10 @@ enum ForgetCountersCommand {
             .init("json", help: "print a JSON object for each node"),
         ],
         notes: """
-            It first raises each node's low-water mark, which replaces deleted counters.
-            It is safe while locks are in use. It may be interrupted and repeated.
-            On other stores than Redis, --rate has no effect.
-            exit: 0 done, 69 a node is incomplete, 64 wrong arguments
+            First raises each node's low-water mark, which replaces the deleted counters.
+            Safe to run while locks are in use, to interrupt, and to run again.
+            --rate has no effect on SQL or etcd nodes.
+            exit: 0 done, 69 not finished on some node, 64 wrong arguments
             example: redlock admin forget-counters --older-than 30d --node redis://a
             """,
         run: { try await run($0) })
@@ -116,7 +116,7 @@ extension CounterRemoval.Report {
         if implausible > 0 {
             text += ", \(implausible) above 2^52 (see docs/operations/maintenance.md#correcting-a-fencing-counter)"
         }
-        if others > 0 { text += ", \(others) keys kept because they hold no number" }
+        if others > 0 { text += ", \(others) non-numeric keys kept" }
         return text
     }
 

@@ -11,13 +11,13 @@ import RedlockSQL
 /// `redlock init`: prepares new nodes, so that they grant locks at once.
 enum InitCommand {
     static let subcommand = Subcommand(
-        "init", summary: "prepares new nodes, so that they grant at once",
+        "init", summary: "initializes new nodes so that they grant locks immediately",
         options: NodeOptions.options + [.init("dry-run", help: "change nothing; print the SQL")],
         notes: """
-            It declares the nodes empty, unless clients have used any of them. Never run
-            it after a loss of data. On SQL servers it also creates the table, or safely
-            repairs one that was emptied.
-            exit: 0 done, 69 a node is in use or was not prepared, 64 wrong arguments
+            Declares the nodes empty, unless clients have used any of them. Never run
+            this after data loss. On SQL servers, also creates the table, or safely
+            repairs a table that was emptied.
+            exit: 0 done, 69 a node is in use or was not initialized, 64 wrong arguments
             example: redlock init --node redis://a --node redis://b --node redis://c
             """,
         run: { try await run($0) })
@@ -46,9 +46,9 @@ enum InitCommand {
             let state =
                 switch outcome {
                 case .made: "was created"
-                case .found: "is there already"
+                case .found: "already exists"
                 case .repaired:
-                    "had been emptied, and is repaired; new locks wait for a quarantine, and finished runs are forgotten"
+                    "had been emptied and was repaired; new locks wait until the quarantine ends, and records of finished runs are lost"
                 }
             Console.say("\(address): the table redlock \(state)")
             return true
@@ -74,11 +74,13 @@ enum InitCommand {
             }
         }
         if isComplete, arePrepared {
-            Console.say("the nodes are prepared already")
+            Console.say("nodes are already initialized")
             return true
         }
         let used = nodes.filter { $0.editors.contains { $0.facts.record != nil } }
-        for node in used { Console.complain("redlock: \(node.address): it is in use; a quarantine ends by itself") }
+        for node in used {
+            Console.complain("redlock: \(node.address): node is in use; any quarantine will end automatically")
+        }
         guard isComplete, used.isEmpty else {
             Console.complain("redlock: no node was declared empty")
             return false
@@ -87,7 +89,7 @@ enum InitCommand {
             guard address.reportingFailure({ try editors.forEach { try $0.declareEmpty() } }) != nil else {
                 return false
             }
-            Console.say("\(address): declared empty; it grants at once")
+            Console.say("\(address): declared empty; ready to grant locks")
             return true
         }
     }

@@ -114,12 +114,13 @@ final class Job {
     }
 
     private func lossHint(for verdict: Verdict, lease: Lease) -> String {
-        let overlap = "it may have run beside another holder"
+        let overlap = "it may have overlapped with another holder"
         if run?.couldStopAll == false { return "the command could not be stopped completely; \(overlap)" }
         if lease.loss != nil, lease.wasExclusive(until: .now) {
             return "the command ended before the lock expired; its work may be unfinished"
         }
-        return verdict == .lost ? "the command was ended; \(overlap)" : "the command had ended by itself; \(overlap)"
+        return verdict == .lost
+            ? "the command was terminated; \(overlap)" : "the command had already exited; \(overlap)"
     }
 }
 
@@ -150,7 +151,7 @@ extension Job {
         case .exited(let code): commandExited(.code(code), in: run)
         case .signalled(let number): commandExited(.signal(number), in: run)
         case .unknown:
-            log.warning("the command has ended, and its exit code is not known", event: "exitCodeUnknown")
+            log.warning("the command has ended, but its exit code is unknown", event: "exitCodeUnknown")
             commandExited(.code(ExitCode.system), in: run)
         }
     }
@@ -206,8 +207,8 @@ extension Job {
             if Supervisor.terminationSignals.contains(number) { try run.command.signalGroup(SIGCONT) }
         } catch .notPermitted where number != SIGWINCH {
             log.warning(
-                "signal \(number) was not passed on: the command (process \(run.command.id)) runs as another user, "
-                    + "and redlock may not signal it",
+                "signal \(number) was not forwarded: the command (process \(run.command.id)) runs as another user, "
+                    + "and redlock has no permission to signal it",
                 event: "signalNotForwarded")
         } catch {}
     }
@@ -218,8 +219,8 @@ extension Job {
             guard run.couldStopAll, let loss = run.lease.loss else { return }
             self.run?.couldStopAll = false
             log.warning(
-                "\(loss); the command (process \(run.command.id)) or a descendant runs on WITHOUT the lock: "
-                    + "it runs as another user, and redlock may not signal it",
+                "\(loss); the command (process \(run.command.id)) or a descendant is still running WITHOUT the lock: "
+                    + "it runs as another user, and redlock has no permission to signal it",
                 event: "commandCannotBeEnded")
         }
     }

@@ -7,14 +7,16 @@ import RedlockCommandSupport
 extension JobStatus? {
     var lines: [String] {
         guard let job = self else {
-            return ["no job record: it never ran with --schedule, --every or --once, or the nodes have lost its record"]
+            return [
+                "no job record: the job never ran with --schedule, --every or --once, or the nodes have lost its record"
+            ]
         }
         let lines = [
             "running now:  \(job.running?.description ?? "no")",
             job.interrupted.map { "interrupted:  \($0)" },
             "last success: \(job.lastSuccess?.description ?? "never")",
             "last failure: \(job.lastFailure?.description ?? "never")",
-            job.hasNoAttemptLeft ? "no attempt is left for that run; --rerun makes another" : nil,
+            job.hasNoAttemptLeft ? "no attempts left for that run; use --rerun to try again" : nil,
             job.lastSkipped.map { "last skipped: run \($0)" },
         ]
         return lines.compactMap { $0 }
@@ -42,7 +44,7 @@ extension JobStatus {
         case running: "is running: \(latest)"
         case interrupted: "is not running; it was interrupted: \(latest)"
         case lastFailure:
-            "is not running; it failed\(hasNoAttemptLeft ? ", and no attempt is left" : ""): \(latest)"
+            "is not running; it failed\(hasNoAttemptLeft ? " with no attempts left" : ""): \(latest)"
         default: "is not running; it succeeded: \(latest)"
         }
     }

@@ -10,7 +10,7 @@ enum ListCommand {
         "list", operands: "[PREFIX]", summary: "lists held locks, and the last outcome of each job",
         options: [Option("json", help: "print a JSON object for each name")] + ReadOnlyClient.options,
         notes: """
-            It searches all keys, and leaves out the locks of other libraries;
+            Scans all keys. Locks held through other libraries are omitted;
             `redlock status` shows those.
             exit: 0 done, 64 wrong arguments, 69 the list may be incomplete
             """,

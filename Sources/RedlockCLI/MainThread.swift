@@ -69,7 +69,7 @@ final class MainLoop: SerialExecutor, TaskExecutor {
     }
 
     func checkIsolated() {
-        precondition(isCurrent, "what belongs to the main thread is done by another")
+        precondition(isCurrent, "must be called on the main thread")
     }
 
     private var isCurrent: Bool { thread == .current }

@@ -15,16 +15,17 @@ enum NodeOptions {
                 "REDLOCK_CONFIG"),
         Option("node", value: .text("URL"), help: "a node; repeat for each node").orVariable(
             variable, hasPassword: hasPassword),
-        Option("key-prefix", value: .bytes("TEXT"), help: "text before RESOURCE in its key").orVariable(
+        Option("key-prefix", value: .bytes("TEXT"), help: "prefix for all keys").orVariable(
             "REDLOCK_KEY_PREFIX"),
         Option("partitions", value: .text("COUNT"), help: "hash slots to use on a cluster (1)").orVariable(
             "REDLOCK_PARTITIONS"),
         Option("tls-ca", value: .input("FILE"), help: "use TLS, and trust these CAs").orVariable("REDLOCK_TLS_CA"),
         Option("tls-cert", value: .input("FILE"), help: "use TLS with this client certificate").orVariable(
             "REDLOCK_TLS_CERT"),
-        Option("tls-key", value: .input("FILE"), help: "its key, without a passphrase").orVariable("REDLOCK_TLS_KEY"),
-        .missing("nodes", replacement: "write --node URL for each node, or set REDLOCK_NODES"),
-        .missing("nodes-file", replacement: "write REDLOCK_NODES=URL,URL into a file, and name that by --config"),
+        Option("tls-key", value: .input("FILE"), help: "private key for --tls-cert, unencrypted").orVariable(
+            "REDLOCK_TLS_KEY"),
+        .missing("nodes", replacement: "use --node URL for each node, or set REDLOCK_NODES"),
+        .missing("nodes-file", replacement: "put REDLOCK_NODES=URL,URL in a file, and pass the file with --config"),
     ].under(heading)
     static let heading = "Settings that all clients share"
 
@@ -55,7 +56,7 @@ enum NodeOptions {
         let nodes = try given(arguments)
         guard nodes != Redlock.NodeList([]) else {
             throw UsageError(
-                "no nodes: give --node redis://host:port for each node, or set REDLOCK_NODES, here or in \(Arguments.usualFile)"
+                "no nodes: give --node redis://host:port for each node, or set REDLOCK_NODES in the environment or in \(Arguments.usualFile)"
             )
         }
         return nodes

@@ -28,18 +28,18 @@ struct OnceOptions: Sendable {
     private static let usualSpread = Duration.seconds(3_600)
 
     static let options: [Option] = [
-        .init("schedule", value: .text("CRON"), help: "once for the time that is due: '0 3 * * *'"),
-        .init("time-zone", value: .text("ZONE"), help: "of --schedule: Europe/Berlin (CRON_TZ, or else TZ)"),
-        .init("every", value: .text("PERIOD"), help: "once for each period, with an offset in UTC: 15m, 1d+3h"),
+        .init("schedule", value: .text("CRON"), help: "run once per scheduled time: '0 3 * * *'"),
+        .init("time-zone", value: .text("ZONE"), help: "zone for --schedule: Europe/Berlin (CRON_TZ, else TZ)"),
+        .init("every", value: .text("PERIOD"), help: "run once per period (UTC, optional offset): 15m, 1d+3h"),
         .init(
             "once", value: .text("NAME"),
-            help: "once for this name, such as a version; by default, waits while it runs elsewhere"),
-        .init("once-for", value: .text("TIME"), help: "how long to remember older runs (with --once: for ever)"),
-        .init("rerun", help: "run now, even if the run is done or has no attempt left"),
-        .init("once-ok", help: "exit with 0 if this run is done or skipped; with a schedule, also if it is under way"),
-        .init("attempts", value: .text("COUNT"), help: "how often a run may fail (7; with --once no limit)"),
+            help: "run once per NAME, such as a version; by default, wait while the run is in progress elsewhere"),
+        .init("once-for", value: .text("TIME"), help: "how long to remember older runs (with --once: forever)"),
+        .init("rerun", help: "run now, even if the run is done or has no attempts left"),
+        .init("once-ok", help: "exit with 0 if this run is done, skipped or (with a schedule) in progress elsewhere"),
+        .init("attempts", value: .text("COUNT"), help: "maximum attempts per run (7; with --once: no limit)"),
         .init("retry-delay", value: .text("TIME"), help: "pause after a failure; doubles up to 6m (10s)"),
-        .init("starting-deadline", value: .text("TIME"), help: "skip a run not begun by then (none)"),
+        .init("starting-deadline", value: .text("TIME"), help: "skip a run that would start over TIME late (none)"),
     ]
 
     /// Nil if the arguments have no run.
@@ -77,7 +77,7 @@ struct OnceOptions: Sendable {
         let minutes = delay.components.seconds / 60
         return
             "started \(minutes / 60) h \(minutes % 60) min after the last due time, \(run), with --schedule in the time zone "
-            + "\(zone.name.excerpt()). If the scheduler has another zone, name that with --time-zone"
+            + "\(zone.name.excerpt()). If the scheduler uses a different zone, specify it with --time-zone"
     }
 
     /// Whether a person may have started this process, and expects the command to run. A scheduler's other starts must stay silent,

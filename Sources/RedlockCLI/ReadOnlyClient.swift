@@ -9,8 +9,9 @@ import RedlockRedis
 struct ReadOnlyClient {
     static let options: [Option] =
         [
-            Option("node-timeout", value: .text("TIME"), help: "how long to wait for a node (3s; SQL dials 10s)"),
-            .missing("timeout", replacement: "write --node-timeout"),
+            Option(
+                "node-timeout", value: .text("TIME"), help: "how long to wait for a node (3s; 10s to connect to SQL)"),
+            .missing("timeout", replacement: "use --node-timeout"),
         ]
         + NodeOptions.options
 

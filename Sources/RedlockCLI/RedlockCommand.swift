@@ -4,7 +4,7 @@ import RedlockPlatform
 /// The command `redlock`.
 package enum RedlockCommand {
     static let program = Program(
-        "redlock", summary: "a lock over independent nodes", version: version,
+        "redlock", summary: "distributed locks on independent nodes", version: version,
         subcommands: everyday + [admin.asSubcommand("admin", beside: everyday), URLHelp.subcommand])
 
     private static let everyday = [

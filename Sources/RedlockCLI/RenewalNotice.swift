@@ -18,7 +18,7 @@ struct RenewalNotice {
             let hasRecovered = hasWarned && event.kind == .renewed
             lease = (resource, now + (event.expiresIn ?? .zero))
             hasWarned = false
-            return hasRecovered ? "renewals of lock '\(resource)' work again" : nil
+            return hasRecovered ? "renewals of lock '\(resource)' have recovered" : nil
         case .renewalFailed where !hasWarned:
             hasWarned = true
             return "could not renew lock '\(resource)'; retrying\(event.votes.failuresText)"

@@ -41,7 +41,7 @@ extension RunCommand {
                         return outcome
                     }
                     guard let pause = request.pause(after: attempt, at: WallClock.microseconds / 1_000) else {
-                        return giveUp("no attempt is left before the next run")
+                        return giveUp("no attempts left before the next run")
                     }
                     if let obstacle { return giveUp(obstacle) }
                     guard .now + pause < retriesEnd else { return giveUp("no retry is due within --wait") }
@@ -58,7 +58,7 @@ extension RunCommand {
             let isLeftToOthers = once.timetable != nil && status?.running?.run == request.run.name
             guard isDone || isLeftToOthers else {
                 let reason =
-                    request.timeUntilNextRun == .zero ? "the next run is due" : "the wait for the lock has ended"
+                    request.timeUntilNextRun == .zero ? "the next run is due" : "the wait for the lock timed out"
                 log.warning(
                     "giving up run '\(request.run.name.printable)': it is not done, and \(reason)", event: "givesUp")
                 throw error

@@ -9,7 +9,7 @@ import RedlockPlatform
 struct RunCommand {
     nonisolated static let subcommand = Subcommand(
         "run", operands: "RESOURCE... -- COMMAND [ARGUMENT...]",
-        summary: "runs a command while it holds the lock on RESOURCE", options: RunOptions.options,
+        summary: "runs a command while holding the lock on RESOURCE", options: RunOptions.options,
         order: .optionsFirst,
         notes: RunOptions.notes,
         run: { await run(try RunOptions($0)) })
@@ -73,7 +73,7 @@ struct RunCommand {
                     event: "givesUp")
                 return outcome
             }
-            log.warning("\(loss); the command starts again when the lock is held again", event: "startsAgain")
+            log.warning("\(loss); the command will restart once the lock is reacquired", event: "startsAgain")
             job.prepareNextRun()
         }
     }
@@ -123,7 +123,7 @@ struct RunCommand {
         do { try await lease.releaseAfterWork() } catch { return error }
         if lease.isMinimumHoldLost {
             log.warning(
-                "too few nodes confirmed the hold for --at-least: another process may get it earlier",
+                "too few nodes confirmed the hold for --at-least: another process may acquire the lock early",
                 event: RedlockError.Code.notRecorded.rawValue)
         }
         return lossWhileSuspended(verdict)
@@ -144,10 +144,10 @@ struct RunCommand {
                 try Task.checkCancellation()
                 if job.supervisor.stopRequest != nil { break }
                 guard round == 0 else { continue }
-                log.warning("the command has ended; waiting for the nodes to record that", event: "waiting")
+                log.warning("the command has ended; waiting for the nodes to record its completion", event: "waiting")
             }
             log.failure(
-                "the command has ended, but too few nodes have recorded that: another process may run it again",
+                "the command has ended, but too few nodes have recorded its completion: another process may run it again",
                 code: RedlockError.Code.notRecorded.rawValue)
             Ending.end(exit)
         }

@@ -34,9 +34,11 @@ struct RunOptions: Sendable {
 
     static let options: [Option] =
         [
-            Option("ttl", value: .text("TIME"), help: "how long a dead holder blocks (30s)").orVariable("REDLOCK_TTL"),
+            Option("ttl", value: .text("TIME"), help: "how long the lock outlives a crashed holder (30s)").orVariable(
+                "REDLOCK_TTL"),
             Option(
-                "wait", short: "w", value: .text("TIME"), help: "wait for a holder, or `forever` (ttl + 5s, min 35s)"
+                "wait", short: "w", value: .text("TIME"),
+                help: "how long to wait for the lock, or `forever` (ttl + 5s, min 35s)"
             )
             .also("timeout"),
             Option("nonblock", short: "n", help: "do not wait for a holder, only for a quarantine or a retry").also(
@@ -44,21 +46,21 @@ struct RunOptions: Sendable {
             Option(
                 "conflict-exit-code", short: "E", value: .text("CODE"),
                 help: "exit code if the lock is held, 0 to 255 (75)"),
-            Option("exclusive", short: "x", help: "run beside no other command (the default)"),
-            Option("shared", short: "s", help: "run beside other --shared commands, and no others"),
-            Option("permits", value: .text("COUNT"), help: "run beside up to COUNT - 1 others"),
+            Option("exclusive", short: "x", help: "take an exclusive lock (the default)"),
+            Option("shared", short: "s", help: "share the lock with other --shared commands only"),
+            Option("permits", value: .text("COUNT"), help: "allow up to COUNT holders at a time"),
             Option("fencing", help: "get a fencing token in REDLOCK_FENCING_TOKEN"),
-            Option("at-least", value: .text("TIME"), help: "hold the lock this long, even if COMMAND is quicker"),
+            Option("at-least", value: .text("TIME"), help: "hold the lock this long, even if COMMAND exits sooner"),
             Option(
-                "max-hold", value: .text("TIME"), help: "end the lock then, and stop COMMAND just before (no limit)"),
+                "max-hold", value: .text("TIME"), help: "maximum hold time; stops COMMAND just before (no limit)"),
         ].under("The lock") + OnceOptions.options.under("A job that runs once, on one of many machines")
         + [
-            Option("forever", help: "wait without a limit, and start COMMAND again after a lost lock"),
+            Option("forever", help: "wait indefinitely; restart COMMAND after a lost lock"),
             Option(
                 "grace", value: .text("TIME"),
                 help: "time from SIGTERM to SIGKILL after a loss (a tenth of the ttl, or of a shorter --max-hold)"),
-            Option("signal-all", help: "pass SIGTERM and SIGINT on to all descendants"),
-            Option("release-at-exit", help: "release when COMMAND ends, though its descendants run on"),
+            Option("signal-all", help: "forward SIGTERM and SIGINT to all descendants"),
+            Option("release-at-exit", help: "release when COMMAND exits, even if descendants remain"),
             Option(
                 "trust-exit-code",
                 help: "exit code 0 is a success even after SIGTERM, unless an orphan had to be stopped"),
@@ -70,7 +72,7 @@ struct RunOptions: Sendable {
             .missing("command", short: "c", replacement: "write RESOURCE -- sh -c 'COMMAND'"),
             .missing(
                 "priority",
-                replacement: "candidates lead in the order in which they came; stop the leader to let the next one lead"
+                replacement: "candidates lead in order of arrival; stop the leader to hand over to the next candidate"
             ),
         ]
 
@@ -79,7 +81,7 @@ struct RunOptions: Sendable {
         TIME: seconds, or 500ms, 1.5m, 2h, 1d
         URL: redis[s]://[user:password@]host[:port][/db], redis+sentinel://a,b,c/NAME
         exit: COMMAND's code, 128 + n for signal n; 64 wrong arguments, 69 no quorum,
-          70 no attempt left, 71 system error, 75 lock held, 76 lost, 77 done or
+          70 no attempts left, 71 system error, 75 lock held, 76 lost, 77 done or
           skipped, 126 or 127 not started
         """
 
@@ -141,7 +143,7 @@ struct RunOptions: Sendable {
         for mode in ["shared", "permits"] where arguments.has(mode) {
             for other in ["exclusive", "shared", "permits", "at-least", "fencing"] + OnceOptions.names
             where other != mode && arguments.has(other) {
-                throw UsageError("--\(other) cannot be combined with --\(mode): it is for a lock with one holder")
+                throw UsageError("--\(other) cannot be combined with --\(mode): they require different kinds of lock")
             }
         }
         guard arguments.has("forever") else {
@@ -161,7 +163,7 @@ struct RunOptions: Sendable {
         }
         let next = words.dropFirst().first.map { String(decoding: $0, as: UTF8.self) }
         if let next, next == "-c" || next == "--command" {
-            throw UsageError("there is no option \(next); write RESOURCE -- sh -c 'COMMAND'")
+            throw UsageError("unknown option \(next); write RESOURCE -- sh -c 'COMMAND'")
         }
         let resources = words.prefix { $0 != separator }
         // A name cannot begin with a dash, because it would be an option in the first place.

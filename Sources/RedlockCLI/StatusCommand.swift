@@ -7,16 +7,16 @@ import RedlockIO
 /// `redlock status`: reports who holds locks, and for how long.
 enum StatusCommand {
     static let subcommand = Subcommand(
-        "status", operands: "[RESOURCE...]", summary: "reports who holds locks, and how the runs of jobs went",
+        "status", operands: "[RESOURCE...]", summary: "shows who holds locks, and the results of job runs",
         options: ReadOnlyClient.options + [
             .init("prefix", value: .bytes("TEXT"), help: "all locks whose names begin with TEXT"),
             .init("max-age", value: .text("TIME"), help: "exit with 0 if the job has succeeded within TIME, else 1"),
             .init("json", help: "print a JSON object for each resource"),
         ],
         notes: """
-            It changes nothing, and needs permission to read the keys.
+            This command is read-only and needs permission to read the keys.
             exit: 0 held, 1 free, 2 split or reserved, 64 wrong arguments, 69 too few
-              nodes answer, or a truncated list has no lock; of several, the highest code
+              nodes answer, or a truncated list has no lock; the highest code wins
             example: redlock status --max-age 26h nightly-report || alert
             """,
         run: { try await run($0) })
@@ -55,7 +55,8 @@ enum StatusCommand {
 
         var text: String {
             guard !statuses.isEmpty else {
-                return isCertain ? "no lock with this prefix is held" : "it is not known which locks have this prefix"
+                return isCertain
+                    ? "no lock with this prefix is held" : "could not determine which locks have this prefix"
             }
             return (statuses.compactMap(runs) + [statuses.text]).joined(separator: "\n\n")
         }
@@ -88,7 +89,7 @@ enum StatusCommand {
         if !view.isCertain { view.remarks.append("too few nodes could be searched, so locks may be missing") }
         if found.isCut {
             view.isCertain = view.isCertain && view.statuses.contains { $0.state == .held }
-            view.remarks.append("the list is truncated: more than \(limit) keys have this prefix; give a longer one")
+            view.remarks.append("the list is truncated: more than \(limit) keys have this prefix; use a longer prefix")
         }
         return view
     }

@@ -14,8 +14,8 @@ enum TicketCommands {
             Option("ttl", value: .text("TIME"), help: "how long the lock lasts (1h)"),
         ] + options(["wait", "nonblock", "conflict-exit-code"]),
         notes: """
-            Nothing renews the lock. If the script dies, it lasts for the rest of its ttl;
-            if a step takes longer than the ttl, another client gets it. Prefer `run`.
+            The lock is not renewed, and stays held for its ttl if the script dies.
+            If a step outlasts the ttl, another client can acquire the lock. Prefer `run`.
             exit: as `redlock run`; 74 if the ticket cannot be written. example:
               ticket=$(redlock acquire deploy) && ./deploy &&
                 redlock release "$ticket"
@@ -23,12 +23,12 @@ enum TicketCommands {
         run: { try await acquire($0) })
 
     static let extend = Subcommand(
-        "extend", operands: "TICKET", summary: "extends a lock by its ticket, for a whole ttl from now",
+        "extend", operands: "TICKET", summary: "extends a lock by its ticket, for a full ttl from now",
         options: options([]),
         notes: """
             \(ticketNote)
             exit: 0 done, 64 wrong arguments, 69 too few nodes answer, 76 the lock had
-              expired: another client may have had it
+              expired: another client may have acquired it
             """,
         run: { try await extend($0) })
 
@@ -37,7 +37,7 @@ enum TicketCommands {
         notes: """
             \(ticketNote)
             exit: 0 released, 64 wrong arguments, 69 too few nodes answer, 76 the lock had
-              expired: another client may have had it
+              expired: another client may have acquired it
             """,
         run: { try await release($0) })
 
@@ -47,7 +47,7 @@ enum TicketCommands {
     private static let connectTimeout = Duration.seconds(5)
     private static let ticketNote = """
         TICKET is what `redlock acquire` printed, or - to read it from standard input.
-        Here, the default of --connect-timeout is \(connectTimeout.argument).
+        For this subcommand, --connect-timeout defaults to \(connectTimeout.argument).
         """
 
     /// The named options of `redlock run`, and the options that all clients have.
@@ -112,12 +112,13 @@ enum TicketCommands {
         if !arguments.has("connect-timeout") { configuration.connectTimeout = connectTimeout }
         let prefix = ticket.keyPrefix
         if prefix != configuration.keyPrefixBytes {
-            Console.complain("redlock: the ticket was made with --key-prefix \(prefix.shellWord), so that is used")
+            Console.complain("redlock: the ticket was made with --key-prefix \(prefix.shellWord); using that prefix")
             configuration.keyPrefixBytes = prefix
         }
         return try await using(arguments, configuration: configuration) { redlock, _ in
             if redlock.hasOtherNodes(than: ticket) {
-                Console.complain("redlock: the ticket was made with another list of nodes, or other names for them")
+                Console.complain(
+                    "redlock: the ticket was made with a different node list, or different names for the same nodes")
             }
             try await body(redlock, ticket)
             return 0

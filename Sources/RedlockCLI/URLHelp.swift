@@ -22,14 +22,14 @@ enum URLHelp {
           mysql://host/database                MySQL or MariaDB
           etcd://a,b,c                         members of a cluster
 
-        SQL nodes need TCP. For a prefix before all keys, use --key-prefix.
+        SQL nodes need TCP. To prefix all keys, use --key-prefix.
         In passwords and options, write %2C for a comma, %40 for @ and %25 for %.
 
-        Options follow as ?NAME=VALUE&NAME=VALUE. In names, case, - and _ do not count.
+        Options follow as ?NAME=VALUE&NAME=VALUE. Names ignore case, - and _.
         \(Page.table(URLOption.all.map(row)))
 
-        Other options are refused if they may concern security or the choice of the
-        server, or look misspelt. The rest is ignored, and `redlock doctor` lists it.
+        Other options are rejected if they may affect security or the choice of the
+        server, or look misspelled. The rest are ignored; `redlock doctor` lists them.
         """
 
     private static func row(for option: URLOption) -> (String, String) {

@@ -78,7 +78,7 @@ package struct Arguments: Sendable {
         let name = text.dropFirst().prefix { $0 != "=" }
         // A long name with one dash would otherwise be read as letters and a value.
         if name.count > 1, declared.contains(where: { $0.name == name }) {
-            throw UsageError("there is no option -\(name.withoutCredentials); write --\(name.withoutCredentials)")
+            throw UsageError("unknown option -\(name.withoutCredentials); write --\(name.withoutCredentials)")
         }
         var rest = word.dropFirst()
         while let letter = rest.first {
@@ -136,7 +136,7 @@ package struct Arguments: Sendable {
     static func option(_ word: String, among options: [Option]) throws(UsageError) -> Option {
         if let exact = options.first(where: { $0.spellings.contains(word) }) {
             if let replacement = exact.replacement {
-                throw UsageError("there is no option \(word.withoutCredentials); \(replacement)")
+                throw UsageError("unknown option \(word.withoutCredentials); \(replacement)")
             }
             return exact
         }
@@ -144,10 +144,10 @@ package struct Arguments: Sendable {
             word.hasPrefix("--") && word != "--"
             ? options.filter { $0.replacement == nil && "--\($0.name)".hasPrefix(word) } : []
         guard candidates.count <= 1 else {
-            throw UsageError("\(word) may be \(candidates.map { "--\($0.name)" }.alternatives)")
+            throw UsageError("\(word) is ambiguous: it could be \(candidates.map { "--\($0.name)" }.alternatives)")
         }
         guard let candidate = candidates.first else {
-            throw UsageError("there is no option \(word.withoutCredentials)")
+            throw UsageError("unknown option \(word.withoutCredentials)")
         }
         return candidate
     }
@@ -170,7 +170,7 @@ extension Arguments {
         let settings = try Settings(file: path ?? Self.usualFile, isNeeded: path != nil, for: declared)
         if let unknown = settings.names.first(where: { !known.contains($0) }) {
             throw UsageError(
-                "\(unknown) in \((path ?? Self.usualFile).withoutCredentials) is none of \(known.sorted().alternatives)"
+                "\(unknown) in \((path ?? Self.usualFile).withoutCredentials) is not a known setting; expected \(known.sorted().alternatives)"
             )
         }
         for option in declared where !has(option.name) {

@@ -69,7 +69,7 @@ package struct Option: Sendable {
         self.replacement = replacement
     }
 
-    package static let help = Option("help", short: "h", help: "print this text")
+    package static let help = Option("help", short: "h", help: "print this help")
 
     /// The same option, for maintainers only.
     package func hidden() -> Option {

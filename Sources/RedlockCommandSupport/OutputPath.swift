@@ -4,8 +4,8 @@ internal import RedlockPlatform
 enum OutputPath {
     /// The problem with writing a file at the path; nil if there is none.
     static func problem(withFile path: String) -> String? {
-        guard !path.isEmpty else { return "its name is empty" }
-        if isFolder(path) { return "\(path.printable) is a folder" }
+        guard !path.isEmpty else { return "the path is empty" }
+        if isFolder(path) { return "\(path.printable) is a directory" }
         if unsafe access(path, F_OK) == 0 { return problem(accessing: path, mode: W_OK) }
         let name = path.split(separator: "/", omittingEmptySubsequences: false).last ?? ""
         let parent = String(path.dropLast(name.count))
@@ -13,7 +13,7 @@ enum OutputPath {
     }
 
     static func problem(withFolder path: String) -> String? {
-        guard isFolder(path) else { return "there is no folder \(path.printable)" }
+        guard isFolder(path) else { return "no such directory: \(path.printable)" }
         return problem(accessing: path, mode: W_OK | X_OK)
     }
 

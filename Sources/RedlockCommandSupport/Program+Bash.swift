@@ -6,7 +6,7 @@ extension Program {
         _\(identifier)() {
             local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD-1]} index
             COMPREPLY=()
-            # Bash takes --name=value for three words.
+            # Bash splits --name=value into three words.
             [[ $current == "=" ]] && current=
             [[ $previous == "=" ]] && previous=${COMP_WORDS[COMP_CWORD-2]}
             if ((COMP_CWORD == 1)); then

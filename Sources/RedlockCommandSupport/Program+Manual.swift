@@ -2,7 +2,7 @@ extension Program {
     /// Prints the source of manual pages. It is for whoever installs the program, so the overview leaves it out.
     var manualSubcommand: Subcommand {
         Subcommand(
-            "manual", operands: "[SUBCOMMAND]", summary: "prints the source of a page for man(1)",
+            "manual", operands: "[SUBCOMMAND]", summary: "prints the source of a man page",
             options: [.init("list", help: "print the names of all pages instead")],
             notes: "To read a page: \(name) manual run | man -l -",
             run: { arguments in

@@ -74,7 +74,7 @@ package struct Program: Sendable {
                 notes: """
                     For this shell only: source <(\(name) completion bash)
                     In fish: \(name) completion fish | source
-                    For all shells, write it where the shell looks:
+                    To install permanently, save the script as:
                       bash: ~/.local/share/bash-completion/completions/\(name)
                       zsh: _\(name) in a directory of $fpath
                       fish: ~/.config/fish/completions/\(name).fish
@@ -117,7 +117,7 @@ package struct Program: Sendable {
             if let parent = subcommands.first(where: { $0.order == .optionsFirst && $0.choices.contains(name) }) {
                 throw UsageError("write `\(self.name) \(parent.name) \(name)`")
             }
-            throw UsageError("there is no subcommand '\(name.withoutCredentials)'; there are \(names)")
+            throw UsageError("unknown subcommand '\(name.withoutCredentials)'; expected \(names)")
         }
         return subcommand
     }

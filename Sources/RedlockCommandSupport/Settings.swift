@@ -33,7 +33,7 @@ struct Settings {
         }
         if status.st_mode & S_IROTH != 0, hasPassword {
             Console.complain(
-                "redlock: every user can read the credentials in \(name); give it the group of your jobs, and use chmod 640"
+                "redlock: every user can read the credentials in \(name); set the file's group to the one your jobs run as, and use chmod 640"
             )
         }
     }
@@ -47,7 +47,7 @@ struct Settings {
         }
         // Read as a part of the value, a comment would silently change the key prefix.
         guard parts[1].firstRange(of: " #".utf8) == nil else {
-            throw UsageError("\(position) has a comment after its value; give it a line of its own")
+            throw UsageError("\(position) has a comment after its value; move the comment to its own line")
         }
         var value = parts[1]
         while let last = value.last, last <= 0x20 { value.removeLast() }

@@ -20,7 +20,7 @@ extension ChildProcess {
                 switch number {
                 // The system reports a missing interpreter like a missing program.
                 case ENOENT: "\(name) was not found; if it exists, check its interpreter (the #! line)"
-                case EACCES: "\(name) may not be executed"
+                case EACCES: "\(name) cannot be executed: permission denied"
                 default: "\(name) cannot be started: \(describeError(number))"
                 }
         }

@@ -33,7 +33,8 @@ package struct RecordReading: Sendable {
                     copies.append(copy)
                 } else {
                     let name = StoredValue.cut(key)
-                    votes[node] = .failed(.protocolViolation("the key '\(name)' holds no job record; delete it"))
+                    votes[node] = .failed(
+                        .protocolViolation("the key '\(name)' does not contain a job record; delete it"))
                 }
             }
             addNewest(of: copies, under: key)

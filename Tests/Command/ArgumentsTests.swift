@@ -72,15 +72,16 @@ struct ArgumentsTests {
     @Test(
         "A usage error says what is wrong, and what to write instead",
         arguments: [
-            ("--nonsense", "no option --nonsense"), ("-x", "no option -x"), ("--se 1", "--seeds or --seed"),
+            ("--nonsense", "unknown option --nonsense"), ("-x", "unknown option -x"), ("--se 1", "--seeds or --seed"),
             ("--seeds", "--seeds needs a value: --seeds N"), ("--seeds --", "needs a value"),
             ("--json=yes", "--json takes no value"), ("--profile stormy", "it must be calm or wild"),
-            ("--profile=", "it must be calm or wild"), ("-vx", "no option -x (in -vx)"),
-            ("-vé", "no option -é (in -vé)"),
+            ("--profile=", "it must be calm or wild"), ("-vx", "unknown option -x (in -vx)"),
+            ("-vé", "unknown option -é (in -vé)"),
             ("-v=1", "--verbose takes no value"), ("-vo", "-o needs a value: -o FILE"),
-            ("-verbose", "no option -verbose; write --verbose"), ("-seed=1", "no option -seed; write --seed"),
-            ("-s", "no option -s; write --profile calm"), ("-vs", "no option -s; write --profile calm (in -vs)"),
-            ("--shared", "no option --shared; write --profile calm"), ("--sha", "no option --sha"),
+            ("-verbose", "unknown option -verbose; write --verbose"), ("-seed=1", "unknown option -seed; write --seed"),
+            ("-s", "unknown option -s; write --profile calm"),
+            ("-vs", "unknown option -s; write --profile calm (in -vs)"),
+            ("--shared", "unknown option --shared; write --profile calm"), ("--sha", "unknown option --sha"),
         ])
     func mistakes(_ line: String, _ words: String) {
         let error = #expect(throws: UsageError.self) { try Self.arguments(line) }

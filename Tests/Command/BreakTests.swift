@@ -75,7 +75,7 @@ struct BreakTests {
         hold(cluster)
         let other = try await CLI.run(["break", "r", "--owner", "00000000"], on: cluster.urls)
         #expect(other.status == .exited(1))
-        #expect(other.lines[0].hasPrefix("no node that answers has a key with this owner ID; 'r' is held by web-3"))
+        #expect(other.lines[0].hasPrefix("no responding node has a key with this owner ID; 'r' is held by web-3"))
         let named = try await CLI.run(["break", "r", "--owner", Self.token, "--if-holder", "web-4"], on: cluster.urls)
         #expect(named.status == .exited(75))
         #expect(cluster.hasKey("r"))

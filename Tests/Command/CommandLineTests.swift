@@ -46,7 +46,7 @@ struct CommandLineTests {
             #expect(outcome.status == .exited(64))
             #expect(outcome.lines.last?.hasSuffix("help` has the details") == true, "\(outcome.lines)")
         }
-        #expect(try await Programs.run([program, "help", "foo"]).lines[0].contains("there are run, "))
+        #expect(try await Programs.run([program, "help", "foo"]).lines[0].contains("expected run, "))
     }
 
     @Test("The version is printed on one line", arguments: programs, ["--version", "version"])
@@ -117,7 +117,7 @@ struct CommandLineTests {
             return try await Programs.run(words).lines.joined()
         }
         #expect(try await onTerminal("TERM=xterm").contains(escape))
-        #expect(try await onTerminal("NO_COLOR=1").contains("no subcommand"))
+        #expect(try await onTerminal("NO_COLOR=1").contains("unknown subcommand"))
         #expect(try await !onTerminal("NO_COLOR=1").contains(escape))
         #expect(try await !onTerminal("TERM=dumb").contains(escape))
         #expect(try await !CLI.run(["help", "foo"]).lines.joined().contains(escape))
@@ -138,10 +138,10 @@ struct CommandLineTests {
             (["run", "-nw5", "r", "--", "true"], "give either --nonblock or --wait"),
             (["run", "-E256", "r", "--", "true"], "a number from 0 to 255"),
             (["run", "-w", "1w", "r", "--", "true"], "write seconds, or a number and a unit"),
-            (["run", "r", "-c", "make all"], "no option -c; write RESOURCE -- sh -c 'COMMAND'"),
-            (["run", "-nc", "make all", "r"], "no option -c; write RESOURCE -- sh -c 'COMMAND'"),
-            (["run", "--nodes", "redis://a", "r", "--", "true"], "no option --nodes; write --node URL for each"),
-            (["status", "--nodes=redis://a", "r"], "no option --nodes; write --node URL for each"),
+            (["run", "r", "-c", "make all"], "unknown option -c; write RESOURCE -- sh -c 'COMMAND'"),
+            (["run", "-nc", "make all", "r"], "unknown option -c; write RESOURCE -- sh -c 'COMMAND'"),
+            (["run", "--nodes", "redis://a", "r", "--", "true"], "unknown option --nodes; use --node URL for each"),
+            (["status", "--nodes=redis://a", "r"], "unknown option --nodes; use --node URL for each"),
             (["run", "r", "--", "true"], "no nodes"),
             (["run", "--node", "http://a", "r", "--", "true"], "unknown scheme; write redis://"),
             (["run", "--node", "redis://a:0", "r", "--", "true"], "from 1 to 65535"),

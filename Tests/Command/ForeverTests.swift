@@ -27,7 +27,7 @@ struct ForeverTests {
             "exec $RUN --forever --ttl 3s r -- sh -c 'echo begins; exec sleep 600' < <(exec cat 2>&-)")
         await service.skip(to: "begins")
         cluster.takeAway("r")
-        await service.skip(to: "starts again")
+        await service.skip(to: "will restart")
         // A reload does not end a standby.
         service.process.signal(SIGHUP)
         cluster.onAll("DEL", "r")

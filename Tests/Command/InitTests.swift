@@ -14,7 +14,7 @@ struct InitTests {
         let run = "$R run -n --node-timeout 10s r -- true"
         try await cluster.expect("$R init && $R init && \(run)", saying: "declared empty")
         try await RedisNode(server: cluster.nodes[0]).restart()
-        try await cluster.expect("$R init", exits: 69, saying: "it is in use", "no node was declared empty")
+        try await cluster.expect("$R init", exits: 69, saying: "node is in use", "no node was declared empty")
         #expect(cluster.values(of: "redlock:node")[0] == nil)
     }
 }

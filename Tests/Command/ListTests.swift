@@ -24,7 +24,8 @@ struct ListTests {
         cluster.onAll(command, "a:redlock-job", "junk")
         try await cluster.expect(
             "$RUN --once 1 b -- true; $R list $LOOK && $R list $LOOK --json",
-            saying: "'a' is not running", "holds no job record", "'b' is not running", #""state":"unreadable""#)
+            saying: "'a' is not running", "does not contain a job record", "'b' is not running",
+            #""state":"unreadable""#)
     }
 
     @Test("list fails if it cannot read a key")
@@ -70,7 +71,7 @@ struct ListTests {
             $R list $LOOK && $R list $LOOK --json c
             """,
             saying: "'a' is not running; it succeeded: run 2", "'b' is not running; it failed: run 1",
-            "'c' is not running; it failed, and no attempt is left", #""last_allowed":true"#)
+            "'c' is not running; it failed with no attempts left", #""last_allowed":true"#)
     }
 
     @Test("list reads only the beginning of each key that belongs to the application")

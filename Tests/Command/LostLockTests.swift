@@ -23,7 +23,7 @@ struct LostLockTests {
             return errors.contains("NOREPLICAS")
         }
         node.command("CONFIG", "SET", "min-replicas-to-write", "0")
-        #expect(await program.readLine() == "redlock: renewals of lock 'r' work again")
+        #expect(await program.readLine() == "redlock: renewals of lock 'r' have recovered")
         let outcome = await program.finish()
         #expect(outcome.status == .exited(0))
         #expect(outcome.lines == [])
@@ -37,7 +37,7 @@ struct LostLockTests {
         let warning = await program.readLine()
         cluster.nodes[0].resume()
         #expect(warning == "redlock: the renewal of lock 'r' is overdue; waiting for the nodes to answer")
-        #expect(await program.readLine() == "redlock: renewals of lock 'r' work again")
+        #expect(await program.readLine() == "redlock: renewals of lock 'r' have recovered")
         #expect(await program.finish().status == .exited(0))
     }
 
@@ -123,6 +123,6 @@ struct LostLockTests {
     func failedRelease() async throws {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect(
-            "$R run r -- redis-cli -u $REDLOCK_NODES SHUTDOWN", saying: "lock 'r' may stay held until its TTL ends")
+            "$R run r -- redis-cli -u $REDLOCK_NODES SHUTDOWN", saying: "lock 'r' may stay held until its TTL expires")
     }
 }

@@ -171,7 +171,7 @@ struct OnceTests {
         try await cluster.expect(
             "echo work | $RUN --every 366d d -- sh -c '! read x'", exits: 1, saying: "standard input")
         try await cluster.expect("\(job) --wait 1h a -- sh -c '[ $REDLOCK_ATTEMPT = 3 ]'")
-        try await cluster.expect("\(job) --wait 1h b -- false", exits: 1, saying: "attempt 7", "no attempt is left")
+        try await cluster.expect("\(job) --wait 1h b -- false", exits: 1, saying: "attempt 7", "no attempts left")
         try await cluster.expect("\(job) -n c -- sh -c '[ $REDLOCK_ATTEMPT = 2 ]'", exits: 1)
     }
 
@@ -180,7 +180,7 @@ struct OnceTests {
         let cluster = try await startCluster(nodes: 1)
         let late = "TZ=UTC $RUN --once-ok --schedule '0 0 29 2 *'"
         try await cluster.expect("\(late) a -- true")
-        try await cluster.expect("\(late) a -- false", saying: "is done already; --rerun")
+        try await cluster.expect("\(late) a -- false", saying: "is already done; use --rerun")
         #expect(try await cluster.expect("\(late) --rerun a -- echo again") == ["again"])
         let night = "$RUN --every 366d --once-ok b -- true"
         #expect(try await cluster.expect("\(night) && \(night) && $R status $LOOK --max-age 26h b").isEmpty)
@@ -289,7 +289,7 @@ struct OnceTests {
         let job = try cluster.start("exec $RUN --ttl 60s --once 2026-12-01 r -- redis-cli -u $REDLOCK_NODES SHUTDOWN")
         await job.skip(to: "waiting for the nodes")
         job.process.signal(SIGTERM)
-        await job.expect(exit: 76, ["too few nodes have recorded that"])
+        await job.expect(exit: 76, ["too few nodes have recorded its completion"])
     }
 
     @Test("SIGWINCH does not interrupt a run")

@@ -109,7 +109,7 @@ struct OutputTests {
             "sh", "-c", #"REDLOCK_NODES=redis://127.0.0.1:1 timeout 30 "$0" \#(words) >/dev/full"#, Programs.redlock,
         ])
         #expect(outcome.status == .exited(74))
-        #expect(outcome.lines == ["redlock: its output cannot be written: No space left on device"])
+        #expect(outcome.lines == ["redlock: could not write to standard output: No space left on device"])
     }
 }
 

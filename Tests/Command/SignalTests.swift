@@ -80,7 +80,8 @@ struct SignalTests {
         cluster.takeAway("r")
         let warning = await program.readLine()
         #expect(
-            warning?.contains("runs on WITHOUT the lock: it runs as another user") == true, "\(warning ?? "nothing")")
+            warning?.contains("is still running WITHOUT the lock: it runs as another user") == true,
+            "\(warning ?? "nothing")")
         #expect(warning?.contains("lost lock 'r'") == true)
         let outcome = await program.finish()
         #expect(outcome.status == .exited(76))
@@ -98,7 +99,7 @@ struct SignalTests {
             ])
         await program.expect("ready")
         program.process.signal(SIGTERM)
-        #expect(await program.readLine()?.contains("signal 15 was not passed on") == true)
+        #expect(await program.readLine()?.contains("signal 15 was not forwarded") == true)
         #expect(await program.finish().status == .exited(5))
     }
 

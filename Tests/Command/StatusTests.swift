@@ -140,7 +140,7 @@ struct StatusTests {
         let lines = try await cluster.expect(status, saying: "k1000 ", "k1999 ", "truncated")
         #expect(lines.count == 1_002)
         cluster.onAll("ACL", "SETUSER", "default", "-scan")
-        try await cluster.expect(status, exits: 69, saying: "NOPERM", "it is not known")
+        try await cluster.expect(status, exits: 69, saying: "NOPERM", "could not determine")
     }
 
     @Test("status lists the waiters in order, and names the waiter that a free lock is reserved for")

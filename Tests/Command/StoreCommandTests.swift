@@ -40,7 +40,7 @@ struct SQLCommandTests {
         let words = store(postgreSQL: "permission denied for schema public", mariaDB: "CREATE command denied")
         #expect(denied.text.contains(words), "\(denied.text)")
 
-        for words in ["created", "there already"] {
+        for words in ["created", "already exists"] {
             let made = try await Self.redlock("init", "--node", admin)
             #expect(made.status == .exited(0))
             #expect(made.text.contains(words), "\(made.text)")

@@ -102,7 +102,7 @@ struct TicketTests {
         let ticket = try await cluster.expect("$ACQUIRE --key-prefix p: --ttl 1h r")[0]
         let (release, one) = ("$R release --node-timeout 10s \(ticket)", "--node \(cluster.urls[0])")
         try await cluster.expect("$R extend \(one) \(ticket)", exits: 64, saying: "needs a quorum of 2")
-        try await cluster.expect("\(release) \(one)", exits: 69, saying: "another list of nodes")
+        try await cluster.expect("\(release) \(one)", exits: 69, saying: "a different node list")
         #expect(cluster.values(of: "p:r")[0] == nil)
         try await cluster.expect(release, saying: "--key-prefix 'p:'")
         #expect(!cluster.hasKey("p:r"))

@@ -129,7 +129,7 @@ struct JobStoreTests {
         #expect(try await redlock.once("a", run: ScheduledRun("1")) { _ in true } == true)
         nodes.occupy("b:redlock-job", for: .seconds(600))
         let error = await #expect(throws: RedlockError.self) { try await redlock.jobStatus(of: "b") }
-        #expect(error?.description.contains("'b:redlock-job' holds no job record; delete it") == true)
+        #expect(error?.description.contains("'b:redlock-job' does not contain a job record; delete it") == true)
         let refusal = await #expect(throws: RedlockError.self) {
             try await redlock.once("b", run: ScheduledRun("1"), ttl: .seconds(5), waitingUpTo: .seconds(60)) { _ in }
         }
