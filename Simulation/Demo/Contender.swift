@@ -22,7 +22,7 @@ struct Contender: Sendable {
                 defer { transcript.leave(name) }
                 do {
                     try await Task.sleep(for: time)
-                    transcript.say("\(name) is done with the work")
+                    transcript.say("\(name) has finished the work")
                 } catch {
                     transcript.say(
                         "\(name) stops working, \(Transcript.text(lease.validUntil - .now)) before the lease expires")

@@ -12,7 +12,7 @@ struct Demo {
     private static let help = """
         usage: redlock-demo
         Starts five redis-servers on this machine, kills some of them while two
-        contenders want one lock, and shows what happens. It takes about twenty seconds.
+        clients compete for one lock, and shows what happens. Takes about 20 seconds.
         """
 
     static func main() async throws {
@@ -62,7 +62,7 @@ struct Demo {
         try await Task.sleep(for: .milliseconds(1_200))
 
         transcript.announce(
-            "kill -9 of all five nodes. They come back empty. Anna reclaims her lock and works on; Bert waits.")
+            "kill -9 of all five nodes. They come back empty. Anna reclaims her lock and keeps working; Bert waits.")
         for node in cluster.nodes { node.kill() }
         for node in cluster.nodes { try node.start() }
         try await Task.sleep(for: .seconds(5))
@@ -79,7 +79,7 @@ struct Demo {
         await annasWork.value
 
         transcript.announce(
-            "Nobody can have the lock now. Then the nodes come back, and Bert gets it after their quarantine.")
+            "Nobody can acquire the lock now. Then the nodes come back, and Bert gets it after their quarantine.")
         for node in cluster.nodes[..<3] { try node.start() }
         await bertsWork.value
     }

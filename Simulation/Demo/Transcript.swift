@@ -22,7 +22,7 @@ final class Transcript: Sendable {
     func introduce(_ cluster: LocalCluster, resource: Resource, ttl: Duration) {
         print(
             """
-            A lock over \(nodes) independent redis-servers: held when \(nodes / 2 + 1) of \(nodes) say so.
+            A lock over \(nodes) independent redis-servers: held when \(nodes / 2 + 1) of \(nodes) grant it.
             Resource '\(resource)', ttl \(Self.text(ttl)), renewed every second.
             Nodes 1 to \(nodes): \(cluster.nodes.map { "127.0.0.1:\($0.port)" }.joined(separator: ", "))
 
@@ -31,7 +31,7 @@ final class Transcript: Sendable {
     }
 
     func end() {
-        print("\nEverything is released, the servers are stopped, the temporary folder is gone.")
+        print("\nReleased the lock, stopped the servers and removed the temporary folder.")
     }
 
     func announce(_ text: String) {
