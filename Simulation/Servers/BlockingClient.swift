@@ -80,7 +80,7 @@ extension BlockingClient.Answer {
         case .null: self = .null
         case .error(let text), .unexpected(let text): self = .error(text)
         case .list(let replies): self = .array(replies.map { Self($0) })
-        case .push(let push): self = .error("a message of a channel: \(push)")
+        case .push(let push): self = .error("unexpected Pub/Sub message: \(push)")
         }
     }
 }

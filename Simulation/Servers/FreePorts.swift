@@ -26,7 +26,7 @@ package enum FreePorts {
                 close(descriptor)
                 return state.ports[index]
             }
-            throw LocalNode.StartError(description: "no port in \(range) of 127.0.0.1 can be bound: error \(errno)")
+            throw LocalNode.StartError(description: "cannot bind a port in \(range) on 127.0.0.1: error \(errno)")
         }
     }
 

@@ -30,7 +30,7 @@ package final class LocalCluster: Sendable {
         tls makeTLS: ((_ folder: String) throws -> LocalTLS)? = nil
     ) throws {
         guard let path = Folder.makeTemporary("redlock") else {
-            throw LocalNode.StartError(description: "no temporary folder can be made in \(Folder.temporary)")
+            throw LocalNode.StartError(description: "cannot create a temporary folder in \(Folder.temporary)")
         }
         folder = path
         reaper = try Reaper(folder: folder)

@@ -93,7 +93,7 @@ package final class LocalNode: Sendable {
             defer { process = child }
             return process
         }
-        precondition(previous == nil, "the server is running already")
+        precondition(previous == nil, "the server is already running")
     }
 
     /// Whether this server answers, and not another one that took the port just before it.
@@ -182,5 +182,5 @@ func waitUntil(_ state: String, _ isReached: () -> Bool) throws {
         if isReached() { return }
         usleep(20_000)
     }
-    throw LocalNode.StartError(description: "the servers have not reached this state: \(state)")
+    throw LocalNode.StartError(description: "timed out waiting until \(state)")
 }

@@ -14,7 +14,7 @@ package final class LocalSentinels: Sendable {
         let primary = servers.nodes[0]
         let replica = servers.nodes[1]
         replica.command("REPLICAOF", "127.0.0.1", "\(primary.port)")
-        try waitUntil("the replica is in step") {
+        try waitUntil("the replica is in sync") {
             replica.text("INFO", "replication").contains("master_link_status:up")
         }
         for sentinel in sentinels.nodes {

@@ -41,7 +41,7 @@ package final class LocalShards: Sendable {
 
     /// Waits until all members serve, and know so many replicas that are in step.
     package func waitUntilWhole(replicas: Int = 0) throws {
-        try waitUntil("the cluster is whole") {
+        try waitUntil("the cluster is ready") {
             servers.nodes.allSatisfy { node in
                 node.text("CLUSTER", "INFO").contains("cluster_state:ok")
                     && !node.text("INFO", "replication").contains("master_link_status:down")

@@ -11,7 +11,7 @@ package final class TemporaryFolder: Sendable {
 
     package init() throws(Failure) {
         guard let path = Folder.makeTemporary("redlock", in: "/tmp") else {
-            throw Failure(description: "no folder in /tmp can be made: \(describeError(errno))")
+            throw Failure(description: "cannot create a folder in /tmp: \(describeError(errno))")
         }
         self.path = path
     }
@@ -22,11 +22,11 @@ package final class TemporaryFolder: Sendable {
 
     package func write(_ text: String, to name: String) throws(Failure) {
         let file = unsafe fopen("\(path)/\(name)", "w")
-        guard let file = unsafe file else { throw Failure(description: "\(path)/\(name) cannot be written") }
+        guard let file = unsafe file else { throw Failure(description: "cannot write \(path)/\(name)") }
         let bytes = Array(text.utf8)
         let written = unsafe fwrite(bytes, 1, bytes.count, file)
         guard unsafe fclose(file) == 0, written == bytes.count else {
-            throw Failure(description: "\(path)/\(name) cannot be written")
+            throw Failure(description: "cannot write \(path)/\(name)")
         }
     }
 

@@ -12,7 +12,7 @@ package enum Sockets {
     /// Listens on a port that the system chooses.
     static func listen() throws(Failure) -> (descriptor: Int32, port: UInt16) {
         let descriptor = makeSocket(AF_INET, kind: .stream, blocks: false)
-        guard descriptor >= 0 else { throw Failure(description: "no socket: \(lastError)") }
+        guard descriptor >= 0 else { throw Failure(description: "cannot create a socket: \(lastError)") }
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
         address.sin_addr.s_addr = UInt32(0x7f00_0001).bigEndian
@@ -23,7 +23,7 @@ package enum Sockets {
             return unsafe getsockname(descriptor, generic, &length)
         }
         guard status == 0, RedlockPlatform.listen(descriptor, backlog) == 0 else {
-            let failure = Failure(description: "no port to listen on: \(lastError)")
+            let failure = Failure(description: "cannot listen on a port: \(lastError)")
             close(descriptor)
             throw failure
         }
@@ -41,7 +41,7 @@ package enum Sockets {
     /// Two ends of one connection within this process.
     static func pair() throws(Failure) -> (Int32, Int32) {
         guard let ends = makeSocketPair(blocks: false) else {
-            throw Failure(description: "no pair of sockets: \(lastError)")
+            throw Failure(description: "cannot create a socket pair: \(lastError)")
         }
         return ends
     }

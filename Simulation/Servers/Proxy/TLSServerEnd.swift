@@ -8,7 +8,7 @@ final class TLSServerContext: @unchecked Sendable {
 
     init(_ certificate: ProxyCertificate) throws(Sockets.Failure) {
         guard let context = unsafe SSL_CTX_new(TLS_server_method()) else {
-            throw Sockets.Failure(description: "OpenSSL has no memory")
+            throw Sockets.Failure(description: "OpenSSL is out of memory")
         }
         unsafe self.context = context
         guard unsafe SSL_CTX_use_certificate_chain_file(context, certificate.certificate) == 1,
@@ -36,7 +36,7 @@ final class TLSServerEnd: ServerSecurity {
     init(_ context: TLSServerContext) {
         guard let ssl = unsafe SSL_new(context.context), let received = unsafe BIO_new(BIO_s_mem()),
             let output = unsafe BIO_new(BIO_s_mem())
-        else { preconditionFailure("OpenSSL has no memory") }
+        else { preconditionFailure("OpenSSL is out of memory") }
         unsafe self.ssl = ssl
         unsafe self.received = received
         unsafe self.output = output

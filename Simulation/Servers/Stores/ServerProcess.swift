@@ -26,7 +26,9 @@ package final class ServerProcess: Sendable {
 
     package init() throws {
         port = try FreePorts.next()
-        guard let folder = Folder.makeTemporary("redlock-store") else { throw Failure(description: "no folder") }
+        guard let folder = Folder.makeTemporary("redlock-store") else {
+            throw Failure(description: "cannot create a temporary folder")
+        }
         self.folder = folder
         reaper = try Reaper(folder: folder)
         try Self.handOver(folder)
