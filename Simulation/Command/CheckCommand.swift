@@ -7,16 +7,16 @@ enum CheckCommand {
     static let subcommand = Subcommand(
         "check", operands: "[RULE...]", summary: "checks a lock library against the rules of Redlock",
         options: [
-            Option("client", value: .text("COMMAND"), help: "the shell command that starts its adapter (this library)"),
+            Option("client", value: .text("COMMAND"), help: "shell command that starts the adapter (this library)"),
             Option("nodes", value: .text("N"), help: "independent nodes; 1 for a lock on one server (3)"),
             Option(
                 "out", value: .input("FOLDER"), help: "write index.html, timelines and results.json into this folder"),
-            Option("jobs", value: .text("J"), help: "rules that run at the same time (2)"),
+            Option("jobs", value: .text("J"), help: "number of rules to run in parallel (2)"),
         ],
         choices: Rule.all.map(\.name),
         notes: """
-            It starts its own servers on this machine, so redis-server must be installed.
-            The project's guide to adapters has the protocol of --client.
+            Starts its own servers on this machine, so redis-server must be installed.
+            See the project's adapter guide for the protocol of --client.
             \(ruleList)
 
             exit: 0 no required rule failed, 1 one failed, 2 one was inconclusive,
@@ -62,7 +62,7 @@ enum CheckCommand {
     private static func rules(named names: [String]) throws -> [Rule] {
         let known = Rule.all.map(\.name)
         if let unknown = names.first(where: { !known.contains($0) }) {
-            throw UsageError("there is no rule '\(unknown)'; the rules are \(known.joined(separator: ", "))")
+            throw UsageError("unknown rule '\(unknown)'; the rules are \(known.joined(separator: ", "))")
         }
         return Rule.all.filter { names.isEmpty || names.contains($0.name) }
     }

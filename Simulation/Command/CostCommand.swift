@@ -13,9 +13,9 @@ enum CostCommand {
             A story is worse with the protections if requests pause for over 5 s longer, a
             safe leader is stopped, or two clients hold the lock. At most 1 % may be worse.
 
-            A quarter as many stories slow the nodes down, and compare with a textbook
+            Another N/4 stories slow the nodes down, and are compared with a textbook
             client that waits 5 s. At most 2 % may stop a leader, have two holders, or miss
-            a tenth of the requests that come during the fault.
+            a tenth of the requests that arrive during the fault.
             """,
         run: { try await run($0).rawValue })
 

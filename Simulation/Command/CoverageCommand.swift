@@ -5,7 +5,7 @@ import RedlockSimulation
 enum CoverageCommand {
     static let subcommand = Subcommand(
         "coverage", operands: "[FILE...]", summary: "checks that the default settings exercise every invariant",
-        options: [.init("seeds", value: .text("N"), help: "most seeds of each profile (100)")],
+        options: [.init("seeds", value: .text("N"), help: "maximum number of seeds per profile (100)")],
         run: { arguments in
             let scenarios = try arguments.words(atMost: 10_000).map { file in
                 try Scenario(file, description: DescriptionLines(arguments, file: file, options: []).read { $0 })

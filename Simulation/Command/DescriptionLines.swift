@@ -16,7 +16,7 @@ struct DescriptionLines {
     static let wellKnown = Scenario.wellKnown.keys.sorted()
 
     static let help = """
-        FILE has the same options, one on each line, without the dashes and quotes:
+        FILE has the same options, one per line, without the dashes and quotes:
           nodes 3          # a comment
           at 10s kill node 2 for 5s
         Options override its settings, and add to its faults. These files are built in:
@@ -96,7 +96,7 @@ struct DescriptionLines {
     private static func text(of file: String) throws -> String {
         do { return try File.text(file) } catch {
             guard let text = Scenario.wellKnown[file] else {
-                throw UsageError("\(error); name a file, \(wellKnown.alternatives)")
+                throw UsageError("\(error); specify a file, \(wellKnown.alternatives)")
             }
             return text
         }

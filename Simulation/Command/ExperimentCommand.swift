@@ -9,7 +9,7 @@ enum ExperimentCommand {
         Option(
             "vary", value: .text("NAME=A,B,..."),
             help:
-                "an axis; at most two. NAME is an option below, or a part of a fault, as in failover.for, failover.lag, "
+                "values to compare; may be given twice. NAME is an option below or a fault parameter, as in failover.for, failover.lag, "
                 + "kill.every, kill.node or skew.by"),
         Option("seeds", value: .text("N"), help: "runs for each combination of values (50)"),
     ]
@@ -35,7 +35,9 @@ enum ExperimentCommand {
     private static func run(_ arguments: Arguments) async throws -> ExitCode {
         var lines = try DescriptionLines(arguments, options: axesAndSeeds + RunDescription.options)
         let axes = try lines.take("vary").map(Experiment.Axis.init)
-        guard !arguments.has("expect") else { throw UsageError("--expect is for `redlock-sim run`") }
+        guard !arguments.has("expect") else {
+            throw UsageError("--expect is not supported here; use `redlock-sim run`")
+        }
         let counts = lines.take("seeds")
         guard counts.count <= 1 else { throw UsageError("--seeds is given twice") }
         let seeds = try SettingValue(name: "--seeds", text: counts.first ?? "50").integer(in: 1...100_000)

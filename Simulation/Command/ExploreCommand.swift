@@ -45,7 +45,7 @@ enum ExploreCommand {
     private static func simulation(_ name: String) throws -> SmallSimulation {
         guard let simulation = SmallSimulation.all.first(where: { $0.name == name }) else {
             throw UsageError(
-                "there is no run '\(name)'; there are \(SmallSimulation.all.map(\.name).joined(separator: ", "))")
+                "unknown run '\(name)'; the runs are \(SmallSimulation.all.map(\.name).joined(separator: ", "))")
         }
         return simulation
     }

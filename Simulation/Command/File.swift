@@ -22,7 +22,7 @@ enum File {
             guard count >= 0 else { throw failure("cannot read", path: path) }
             guard count > 0 else { return content }
             content += buffer[..<count]
-            guard content.count <= limit else { throw Failure(description: "\(path) has more than \(limit) bytes") }
+            guard content.count <= limit else { throw Failure(description: "\(path) is larger than \(limit) bytes") }
         }
     }
 

@@ -12,13 +12,13 @@ enum LiveCommand {
             + [
                 Option(
                     "client", value: .text("COMMAND"), help: "test another lock: this shell command starts its adapter"),
-                Option("times", value: .text("N"), help: "run each FILE so often, and check what it expects (1)"),
-                Option("jobs", value: .text("J"), help: "concurrent runs of several files (4)"), .stretch,
+                Option("times", value: .text("N"), help: "run each FILE N times, and check its expectations (1)"),
+                Option("jobs", value: .text("J"), help: "number of runs in parallel (4)"), .stretch,
                 Option("compose", value: .input("FILE"), help: "use the running cluster of this compose file"), .tls,
             ].under("Real servers"),
         notes: """
-            It starts its own servers on this machine, so redis-server must be installed.
-            The project's guide to adapters has the protocol of --client.
+            Starts its own servers on this machine, so redis-server must be installed.
+            See the project's adapter guide for the protocol of --client.
 
             Example:
                 redlock-sim live --nodes 1 --at '5s restart node 1' --duration 15s
@@ -27,7 +27,7 @@ enum LiveCommand {
 
     private static func run(_ arguments: Arguments) throws -> ExitCode {
         Interruption.watch()
-        try refuse(["mutant"], in: arguments, because: "real clients run the library as it ships")
+        try refuse(["mutant"], in: arguments, because: "real clients run the unmodified library")
         if arguments.has("client") {
             try refuse(
                 RunDescription.librarySettings + ["profile", "tls"], in: arguments,
@@ -66,12 +66,12 @@ enum LiveCommand {
     }
 
     private static func schedule(of description: RunDescription, arguments: Arguments) throws -> FaultSchedule {
-        try description.refuse(["mutant"], because: "real clients run the library as it ships")
+        try description.refuse(["mutant"], because: "real clients run the unmodified library")
         var schedule =
             try description.settings["profile"] == nil ? description.plan() : soak(description, arguments: arguments)
         if arguments.has("client") { schedule.options.lock = .adapter }
         if !schedule.options.hasShortTimeouts {
-            try refuse(["stretch"], in: arguments, because: "this run has real times already")
+            try refuse(["stretch"], in: arguments, because: "this run already uses realistic timeouts")
         }
         let stretch = try arguments.number("stretch", 1...100, otherwise: Int(FaultSchedule.usualStretch))
         return schedule.forRealMachine(stretch: Int64(stretch))

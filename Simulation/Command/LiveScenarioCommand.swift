@@ -32,7 +32,7 @@ enum LiveScenarioCommand {
             if let note = scenario.description.noteForAdapter { Console.say("\(scenario.name): \(note)") }
         }
         Console.say(
-            "\(live.count) scenarios on real servers, \(Format.count(times, "time")) each, \(jobs) at a time; those with short timeouts \(stretch) times as slow"
+            "\(live.count) scenarios on real servers, \(Format.count(times, "time")) each, \(jobs) at a time; those with short timeouts are slowed by a factor of \(stretch)"
         )
         let trials = Locked<[[Trial]]>(Array(repeating: [], count: live.count))
         onThreads(jobs, count: live.count * times) { number in

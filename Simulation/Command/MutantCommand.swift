@@ -6,7 +6,7 @@ enum MutantCommand {
     static let subcommand = Subcommand(
         "mutants", operands: "[NAME...]", summary: "breaks one rule at a time, and checks that this is noticed",
         options: [
-            .init("budget", value: .text("N"), help: "most seeds for each rule (2000)"), .saveFolder,
+            .init("budget", value: .text("N"), help: "maximum number of seeds per rule (2000)"), .saveFolder,
             .init("list", help: "print all rules that can be broken"),
         ],
         choices: Mutant.all.map(\.name),

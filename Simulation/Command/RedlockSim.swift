@@ -8,7 +8,7 @@ enum RedlockSim {
         "redlock-sim", summary: "runs the lock's own code against simulated and real faults", version: version,
         notes: """
             Exit code of a run: 0 within the guarantee, 2 outside the guarantee,
-            1 a bug in exclusion, 3 a bug in progress, 64 wrong usage.
+            1 safety bug, 3 liveness bug, 64 wrong usage.
             """,
         subcommands: [
             RunCommand.subcommand, ExperimentCommand.subcommand, ShrinkCommand.subcommand, RunCommand.faults,
@@ -27,7 +27,7 @@ enum RedlockSim {
     /// For a mutant that is a patch, the command goes on in a simulator that has the patches.
     static func mutant(_ name: String) throws -> Mutant {
         guard let mutant = Mutant.named(name) else {
-            throw UsageError("there is no mutant '\(name)'; `redlock-sim mutants --list` has the names")
+            throw UsageError("unknown mutant '\(name)'; see `redlock-sim mutants --list`")
         }
         if mutant.isPatch { try LibraryCopy.requirePatches() }
         return mutant
@@ -37,14 +37,14 @@ enum RedlockSim {
 /// Options that several subcommands take.
 extension Option {
     static let jobs = Option(
-        "jobs", value: .text("J"), help: "number of threads (one for each core: \(Parallel.cores))")
+        "jobs", value: .text("J"), help: "number of threads (one per core: \(Parallel.cores))")
     static let mutant = Option(
         "mutant", value: .text("NAME"), help: "break this rule; `mutants --list` names the rules")
     static let timeLimit = Option("time-limit", value: .text("TIME"), help: "stop after this time: 60s, 2m")
     static let stretch = Option(
         "stretch", value: .text("S"),
         help: "slow the built-in scenarios down by this factor (\(FaultSchedule.usualStretch))")
-    static let tls = Option("tls", help: "connect the clients by TLS")
+    static let tls = Option("tls", help: "connect the clients over TLS")
     static let saveFolder = Option("save", value: .outputFolder("FOLDER"), help: "save the schedules of failures")
     static let saveFile = Option(
         "save", value: .output("FILE"), help: "save the run as a FILE, with its random faults written out")

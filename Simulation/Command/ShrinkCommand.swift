@@ -10,9 +10,9 @@ enum ShrinkCommand {
         options: [.init("output", short: "o", value: .output("FILE"), help: "save the reduced run as a FILE")]
             + runOptions,
         notes: """
-            Describe the run as for `run`. Faults are removed as long as its worst result
+            Describe the run as for `run`. Faults are removed as long as the worst result
             remains: two holders, a stale write, a lost lock, a failed request or an outage
-            until the end, in that order. For a bug of this library, the settings are
+            until the end, in that order. For a bug in this library, the settings are
             reduced too. The exit code is 2 if nothing went wrong.
 
             Example:

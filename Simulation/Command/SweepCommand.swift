@@ -14,9 +14,9 @@ enum SweepCommand {
             .saveFolder,
         ],
         notes: Page.wrapped(
-            "--profile NAME draws the workload, the faults and the settings that are not given: "
-                + "\(Profile.allCases.map(\.rawValue).alternatives). Without a workload or a fault, it is tolerated. "
-                + "--mutant NAME adds a bug of `mutants --list`. `run` takes both options too."
+            "--profile NAME randomizes the workload, the faults and any unspecified settings: "
+                + "\(Profile.allCases.map(\.rawValue).alternatives). Without a workload or a fault, the default is `tolerated`. "
+                + "--mutant NAME injects a bug from `mutants --list`. `run` takes both options too."
         ).joined(separator: "\n"),
         run: { try await sweep($0).rawValue })
 

@@ -63,13 +63,13 @@ struct SweepReport {
             "\(Format.count(totals.grants, "grant")) (\(Format.grouped(totals.excusedGrants)) outside the guarantee)",
             Format.count(totals.fencedGrants, "fencing token"),
             "\(Format.count(totals.losses, "lease")) lost (\(Format.grouped(totals.renewingLosses)) with automatic renewal)",
-            "least margin of a run, in nodes: \(margins.joined(separator: ", "))",
+            "smallest quorum margin per run, in nodes: \(margins.joined(separator: ", "))",
             "\(Format.count(totals.events, "event")) in \(Format.decimal(milliseconds, per: 1_000)) s, "
                 + "\(totals.duration / Format.millisecond / milliseconds) times as fast as real time",
         ]
-        return Columns.aligned([["check", "times made", "runs failed"]] + checks) + [""] + summary
+        return Columns.aligned([["check", "times checked", "runs failed"]] + checks) + [""] + summary
             + missedMarks.map { "never reached: \($0)" }
-            + (totals.isVacuous ? ["These runs have too few grants to show anything."] : [])
+            + (totals.isVacuous ? ["These runs have too few grants to be meaningful."] : [])
     }
 
     /// Saves the schedule of each bug, shrunk, in its own file.

@@ -25,12 +25,12 @@ package final class ClockControl: @unchecked Sendable {
         self.path = path
         let descriptor = unsafe open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
         guard descriptor >= 0, ftruncate(descriptor, Self.size) == 0 else {
-            throw MapError(description: "\(path) cannot be made: \(describeError(errno))")
+            throw MapError(description: "cannot create \(path): \(describeError(errno))")
         }
         defer { close(descriptor) }
         let mapping = unsafe mmap(nil, Self.size, PROT_READ | PROT_WRITE, MAP_SHARED, descriptor, 0)
         guard let mapping = unsafe mapping, unsafe mapping != MAP_FAILED else {
-            throw MapError(description: "\(path) cannot be mapped: \(describeError(errno))")
+            throw MapError(description: "cannot map \(path): \(describeError(errno))")
         }
         unsafe page = mapping.bindMemory(to: redlock_live_page.self, capacity: 1)
     }

@@ -20,7 +20,7 @@ package struct ComposeCluster: Sendable {
 
     /// Finds the services and their ports.
     package init(file: String) throws(LiveError) {
-        guard unsafe access(file, R_OK) == 0 else { throw LiveError("there is no compose file \(file)") }
+        guard unsafe access(file, R_OK) == 0 else { throw LiveError("cannot read the compose file \(file)") }
         let programs = [["docker", "compose"], ["docker-compose"]]
         guard let program = programs.first(where: { (try? Self.run($0 + ["version"])) != nil }) else {
             throw LiveError(
@@ -29,7 +29,7 @@ package struct ComposeCluster: Sendable {
         command = program + ["--file", file]
         services = try Self.run(command + ["config", "--services"]).sorted()
         guard (1...15).contains(services.count) else {
-            throw LiveError("\(file) has \(services.count) services; a lock wants 1 to 15 nodes")
+            throw LiveError("\(file) has \(services.count) services; a lock needs 1 to 15 nodes")
         }
         var ports: [UInt16] = []
         for service in services {

@@ -50,7 +50,7 @@ extension FaultSchedule {
 
     /// Why the schedule cannot be run for real; nil if it can.
     package var obstacle: String? {
-        if mutant != nil { return "a mutant cannot be run for real: real clients run the library as it ships" }
+        if mutant != nil { return "a mutant cannot be run on real servers: real clients run the unmodified library" }
         if options.lock == .textbook {
             return
                 "the textbook lock is only simulated; for a real one, use --client with the pottery adapter of the guide"
@@ -62,7 +62,7 @@ extension FaultSchedule {
             return "with a rate, real clients must know in advance which of them is killed; give its number"
         }
         if let fault = faults.first(where: { $0.obstacle != nil }) {
-            return "\"\(fault.sentence)\" cannot be run for real: \(fault.obstacle!)"
+            return "\"\(fault.sentence)\" cannot be run on real servers: \(fault.obstacle!)"
         }
         let stopped = faults.filter(\.kind.stopsNode).flatMap(\.nodes)
         for node in faults.filter({ $0.kind == .failover }).flatMap(\.nodes)
@@ -72,11 +72,15 @@ extension FaultSchedule {
         if let store = options.stores.first(where: { !$0.isBuilt }) {
             return "this build has no support for \(store.rawValue) nodes (docs/stores.md)"
         }
-        if options.rollout != nil { return "a rollout cannot be run for real: its clients keep their list of nodes" }
-        if options.logTime > 0 {
-            return "log-time cannot be run for real: a server writes its log as fast as it can"
+        if options.rollout != nil {
+            return "a rollout cannot be run on real servers: its clients keep their list of nodes"
         }
-        if options.writeDelay > 0 { return "write-delay cannot be run for real: a client writes as soon as it can" }
+        if options.logTime > 0 {
+            return "log-time cannot be run on real servers: a server writes its log as fast as it can"
+        }
+        if options.writeDelay > 0 {
+            return "write-delay cannot be run on real servers: a client writes as soon as it can"
+        }
         if options.maximumHolds + options.maximumAttempts > 0 { return Self.oneLimit }
         for client in 0..<options.clients {
             let steps = script.filter { $0.action == .acquire && $0.worker / options.workersPerClient == client }
@@ -87,7 +91,7 @@ extension FaultSchedule {
     }
 
     private static let oneLimit =
-        "maximum holds and attempts that differ cannot be run for real: a client of the library has one of each for all its requests"
+        "per-request hold and attempt limits cannot be run on real servers: the library sets both per client"
 }
 
 extension Fault {
@@ -97,7 +101,7 @@ extension Fault {
     fileprivate var obstacle: String? {
         switch kind {
         case .freeze, .driftClient: "the boot clock cannot be changed for one process"
-        case .switchover: "the proxies of a real run end the connections of an old primary"
+        case .switchover: "the proxies of a real run close the connections of an old primary"
         case .blockDials, .slowAccept: "the proxies of a real run treat new and open connections alike"
         case .breakLock: "the history of a real run does not say who deleted a key"
         case .garbleInfo: "a real server's INFO cannot be falsified"

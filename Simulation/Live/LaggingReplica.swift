@@ -22,7 +22,8 @@ final class LaggingReplica {
             reaper: reaper)
         try server.start()
         guard isSynchronised() else {
-            throw LocalNode.StartError(description: "a replica did not follow its node; its log is in \(folder)/log")
+            throw LocalNode.StartError(
+                description: "a replica did not sync with its primary; its log is in \(folder)/log")
         }
         // The lag starts only now, because it would also delay the handshake.
         proxy.change(0) { $0.delay = lag }

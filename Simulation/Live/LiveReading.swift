@@ -118,7 +118,7 @@ struct LiveReading {
         case .report(let report): take(report, record: record)
         case .clientGone:
             add(.clientEnded(record.client, HistoryRecord.crashed), at: record.at)
-            trace.append(TraceRecord(.client, at: at, client: record.client, text: "its process is gone"))
+            trace.append(TraceRecord(.client, at: at, client: record.client, text: "process exited"))
         case .clientPaused(let isPaused): add(.clientPaused(record.client, isPaused), at: record.at)
         case .attempt(let ownerID, let resource):
             let number = attemptNumbers[ownerID] ?? -1
@@ -159,7 +159,7 @@ struct LiveReading {
         case .promoted(let node): add(.nodeIsReplica(node, false), at: record.at)
         case .expiry: break
         case .strangeExpiry(let node, let resource, let left):
-            let expiry = left < 0 ? "has no expiry" : "ends in \(left) ms, later than the library sets it"
+            let expiry = left < 0 ? "has no expiry" : "expires in \(left) ms, later than the library would set"
             add(
                 .failure(.orphanKey, "the key of lock \(Format.letter(resource)) on \(node: node) \(expiry)"),
                 at: record.at)
@@ -283,7 +283,7 @@ struct LiveReading {
             add(.releasing(caller: lease.caller), at: report.at)
         case .written: write(report, lease: lease)
         case .writeRefused: add(.foundInvalid(grant: lease.grant), at: report.at)
-        default: preconditionFailure("\(report.kind) does not befall a lease")
+        default: preconditionFailure("\(report.kind) is not a lease event")
         }
         return true
     }

@@ -149,7 +149,7 @@ extension LiveRun {
         case .persist:
             onNodes(of: fault) { node in
                 node.setPersistence(SimulationOptions.Persistence(rawValue: fault.text) ?? .none)
-                self.trace(node.index, text: "keeps keys as \(fault.text) does")
+                self.trace(node.index, text: "persistence set to \(fault.text)")
             }
         case .hideInfo: onNodes(of: fault) { $0.setInfoDenied(true) }
         case .evict: onNodes(of: fault) { self.beginShortage(on: $0, policy: fault.evictionPolicy) }
@@ -168,7 +168,7 @@ extension LiveRun {
         case .partition: onLinks(of: fault) { proxy, node in proxy.block(node, direction: fault.direction) }
 
         case .freeze, .driftClient, .switchover, .blockDials, .slowAccept, .breakLock, .garbleInfo, .restore:
-            fail(LiveError("\"\(fault.sentence)\" cannot be run for real"))
+            fail(LiveError("\"\(fault.sentence)\" cannot be run on real servers"))
         }
     }
 
@@ -211,7 +211,7 @@ extension LiveRun {
         // Clients must not notice the loss of power: the proxy holds back the end of the connections.
         if losingPower { for client in clients { client.proxy.block(node.index) } }
         node.kill(losingPower: losingPower)
-        trace(node.index, text: losingPower ? "without power" : "killed")
+        trace(node.index, text: losingPower ? "powered off" : "killed")
     }
 
     private func restart(_ node: LiveNode, afterLosingPower: Bool) throws {
@@ -231,7 +231,7 @@ extension LiveRun {
         recordDataLoss(of: node.index)
         node.failOver(promoting: promoting)
         routeClients(to: node.index)
-        trace(node.index, text: "a replica took its place")
+        trace(node.index, text: "replica promoted")
     }
 
     private func promote(_ node: LiveNode) {
@@ -275,7 +275,7 @@ extension LiveRun {
     func jump(_ node: Int, by amount: Int64) {
         history.add(LiveRecord(.clockSet(node: node, by: amount), at: MachineClock.now()))
         nodes[node].jump(by: amount)
-        trace(node, text: "clock set by \(Format.length(amount))")
+        trace(node, text: "clock stepped by \(Format.length(amount))")
     }
 
     /// Corrects the fencing counters that `fault` wrote, as far as that loses no token.
@@ -292,7 +292,7 @@ extension LiveRun {
     private func setRate(of node: Int, to rate: Int64) {
         history.add(LiveRecord(.clockRate(node: node, rate), at: MachineClock.now()))
         nodes[node].clock?.setRate(rate)
-        trace(node, text: "clock off by \(Format.decimal(rate, per: 1_000)) ppm")
+        trace(node, text: "clock drifting by \(Format.decimal(rate, per: 1_000)) ppm")
     }
 
     // MARK: Clients

@@ -19,7 +19,7 @@ extension LiveRun {
             guard options.nodes == cluster.services.count, schedule.isForContainers, options.stores.isEmpty else {
                 throw LiveError(
                     "--compose needs --nodes \(cluster.services.count) --persistence aof-always --quarantine off, "
-                        + "and no fault of clocks, disks or replicas")
+                        + "and supports no clock, disk or replica faults")
             }
             nodes = (0..<options.nodes).map {
                 LiveNode(index: $0, folder: "\(folder)/node\($0)", server: cluster.server($0))
@@ -29,12 +29,12 @@ extension LiveRun {
             return
         }
         guard options.stores.isEmpty || schedule.faults == schedule.forStores.faults && !setup.usesTLS else {
-            throw LiveError("real SQL and etcd nodes support kill, pause, slow and faults of the network, and no --tls")
+            throw LiveError("real SQL and etcd nodes support only kill, pause, slow and network faults, without --tls")
         }
         let needsShim = schedule.needsClockShim
         if needsShim, !ClockShim.isThere {
             throw LiveError(
-                "the clock shim is not at \(ClockShim.path); build it with `swift build --product redlock-clock`, or name it in "
+                "the clock shim is not at \(ClockShim.path); build it with `swift build --product redlock-clock`, or set its path in "
                     + "REDLOCK_CLOCK_SHIM")
         }
         do {

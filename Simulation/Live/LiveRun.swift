@@ -88,7 +88,7 @@ package final class LiveRun {
         }
         guard let path = Folder.makeTemporary("redlock-live") else {
             throw LiveError(
-                "no temporary folder can be made in \(Folder.temporary); set TMPDIR to one that can be written")
+                "cannot create a temporary folder in \(Folder.temporary); set TMPDIR to a writable folder")
         }
         folder = path
         reaper = try Reaper(folder: folder)

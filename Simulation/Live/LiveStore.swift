@@ -20,7 +20,7 @@ final class LiveStore: LiveServer {
         case .etcd: server = try EtcdServer.started()
         #endif
         default:
-            throw LiveError("this build has no support for \(store.rawValue) nodes; docs/stores.md says how to get it")
+            throw LiveError("this build has no support for \(store.rawValue) nodes; see docs/stores.md")
         }
     }
 

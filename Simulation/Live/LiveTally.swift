@@ -79,7 +79,7 @@ final class LiveTally: Sendable {
 
     var words: String {
         state.withLock {
-            "\(Format.count($0.grants, "grant")) of \(Format.grouped($0.asked)) asked, "
+            "\(Format.count($0.grants, "grant")) of \(Format.grouped($0.asked)) requested, "
                 + "\(Format.count($0.losses, "loss", "losses")), \(Format.count($0.faults, "fault"))"
         }
     }

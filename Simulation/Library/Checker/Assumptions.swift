@@ -36,7 +36,7 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
             "A node lost a key before it expired, in a restart or a failover without the quarantine, or by an eviction."
         case .record:
             "A node lost its data, and clients could not tell when: its clock jumped, or it hides its identity."
-        case .onePrimary: "An old primary went on granting after a failover."
+        case .onePrimary: "An old primary kept granting locks after a failover."
         case .oneNodeList: "Clients used different servers for the same lock."
         case .bootClocks: "The holder's clock stood still while its virtual machine was stopped."
         case .promptWrites: "The holder was paused between its check and its write. Only a fencing token prevents this."
@@ -125,7 +125,8 @@ extension RunState {
         let loss = "lost \(subject)\(fault(behindLossOn: key.node, at: key.promise.loss?.at ?? key.at))"
         if key.hasExpired, ratesDifferedAt >= since {
             return (
-                .clockRates, key.node, "lacked \(subject) \(Format.measured(key.timeLeft)) early, by the holder's clock"
+                .clockRates, key.node,
+                "expired \(subject) \(Format.measured(key.timeLeft)) early, by the holder's clock"
             )
         }
         if case let gain = nodes[key.node].clockGain(since: since), gain >= key.timeLeft {
@@ -216,7 +217,7 @@ extension RunState {
             return "at \(Format.seconds(worst.fault.at)): \(worst.fault.sentence)"
         }
         if key.promise.isRepairRefused { return "the node had another client's key" }
-        if key.grantedAt > quarantine.lowerBound { return "its attempt was still under way" }
+        if key.grantedAt > quarantine.lowerBound { return "its attempt was still in progress" }
         let reaction = clients[key.holder].quarantineTimes.reaction.count
         let toReconnect = reaction / 6 + options.dialTimeout(ofNode: key.node)
         let needed = max(reaction, toReconnect)

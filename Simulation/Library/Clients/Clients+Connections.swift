@@ -160,7 +160,7 @@ extension Push {
         switch self {
         case .subscribed: "subscribed"
         case .unsubscribed: "unsubscribed"
-        case .message(let message, _): "told: \(String(decoding: message.payload, as: UTF8.self))"
+        case .message(let message, _): "notified: \(String(decoding: message.payload, as: UTF8.self))"
         case .refused(let text): text
         }
     }

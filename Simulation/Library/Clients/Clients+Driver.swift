@@ -127,7 +127,7 @@ extension Clients {
         }
         let parts = processes[client].engine.dueParts(at: time).joined(separator: ", ")
         endWithoutProgress(
-            "\(client: client) is due (\(parts)) after \(Limits.idleTimers) timers in a row, at one moment",
+            "\(client: client) is still due (\(parts)) after \(Limits.idleTimers) timers in a row at the same instant",
             timeline: &timeline)
     }
 

@@ -204,7 +204,7 @@ extension Clients {
         processes[client].isShuttingDown = false
         processes[client].epoch += 1
         processes[client].progress = ProgressWatch()
-        abandonEverything(client, reason: "made anew", timeline: &timeline)
+        abandonEverything(client, reason: "restarted", timeline: &timeline)
         processes[client].view = view(of: client, at: timeline.now)
         processes[client].engine = engine(of: client, at: timeline.now)
         processes[client].textbook = textbook(of: client, at: timeline.now)

@@ -279,13 +279,14 @@ extension Clients {
         // A body that is asked to stop takes its time, and relies on its lease meanwhile.
         case .stepsDown, .minimumHoldNotKept: break
         case .detached:
-            timeline.record(.failure(.answers, "\(client: client) was answered what nobody asked"))
+            timeline.record(.failure(.answers, "\(client: client) was told of a detach that nobody asked for"))
         }
     }
 
     private mutating func handleGrant(_ lock: LockID, grant: Grant, client: Int, timeline: inout Timeline) {
         guard let worker = worker(of: lock, client: client), workers[worker].phase == .acquiring else {
-            return timeline.record(.failure(.answers, "\(client: client) was granted a lock that it does not wait for"))
+            return timeline.record(
+                .failure(.answers, "\(client: client) was granted a lock that it was not waiting for"))
         }
         let resource = workers[worker].resource
         timeline.outcome.grants += 1
@@ -329,7 +330,8 @@ extension Clients {
 
     private mutating func handleRefusal(_ lock: LockID, refusal: Refusal, client: Int, timeline: inout Timeline) {
         guard let worker = worker(of: lock, client: client), workers[worker].phase == .acquiring else {
-            return timeline.record(.failure(.answers, "\(client: client) was refused a lock that it does not wait for"))
+            return timeline.record(
+                .failure(.answers, "\(client: client) was refused a lock that it was not waiting for"))
         }
         for (index, vote) in refusal.votes.enumerated() {
             guard case .failed(.quarantined(let quarantine, _)) = vote else { continue }

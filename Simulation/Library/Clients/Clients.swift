@@ -147,7 +147,7 @@ extension Clients {
         case .cancel: cancel(worker, number: event.number, network: &network, timeline: &timeline)
         case .write: sendWrite(subject, timeline: &timeline)
         case .script: follow(schedule.script[subject], network: &network, timeline: &timeline)
-        default: preconditionFailure("\(event.kind) is no task")
+        default: preconditionFailure("\(event.kind) is not a task")
         }
     }
 

@@ -56,7 +56,7 @@ extension CallerAnswer {
         case .foundGone: "found gone"
         case .minimumHoldNotKept: "minimum hold not kept"
         case .released: "released"
-        case .adminAnswered: "answered to an admin request"
+        case .adminAnswered: "answered an admin request"
         case .stepsDown: "steps down"
         case .detached: "detached"
         }

@@ -15,7 +15,7 @@ extension Cluster {
         nodes[node].stoppedAt = timeline.now
         // A log that was not completely written does not count. The node has the persistence from before.
         nodes[node].persistenceAtStop = nodes[node].logReadyAt > timeline.now ? .none : nodes[node].persistence
-        timeline.trace(.node, node: node, power == .down ? "killed" : "without power")
+        timeline.trace(.node, node: node, power == .down ? "killed" : "powered off")
         traceKeys(node, timeline: &timeline)
     }
 
@@ -150,7 +150,7 @@ extension Cluster {
         case (true, true), (false, false): break
         }
         if persistence.keepsLog, nodes[node].logReadyAt <= timeline.now { nodes[node].logEndedAt = -Clock.never }
-        timeline.trace(.node, node: node, "keeps keys as \(persistence.rawValue) does")
+        timeline.trace(.node, node: node, "persistence set to \(persistence.rawValue)")
     }
 
     /// Changes a node's memory from outside. `isSeen`: the node has a new process, so clients can see that its memory
@@ -197,13 +197,13 @@ extension Cluster {
         nodes[node].clock.jump(by: amount, at: timeline.now)
         timeline.record(.nodeClock(node, nodes[node].clock, step: amount))
         traceKeys(node, timeline: &timeline)
-        timeline.trace(.node, node: node, "clock set by \(Format.length(amount))")
+        timeline.trace(.node, node: node, "clock stepped by \(Format.length(amount))")
     }
 
     mutating func setRate(of node: Int, to rate: Int64, timeline: inout Timeline) {
         nodes[node].clock.setRate(rate, at: timeline.now)
         timeline.record(.nodeClock(node, nodes[node].clock, step: 0))
         traceKeys(node, timeline: &timeline)
-        timeline.trace(.node, node: node, "clock off by \(Format.decimal(rate, per: 1_000)) ppm")
+        timeline.trace(.node, node: node, "clock drifting by \(Format.decimal(rate, per: 1_000)) ppm")
     }
 }

@@ -20,12 +20,12 @@ package struct Expectation: Sendable {
         "expect", value: .text("RESULT"), help: "exit with 0 if the run has this result, else 1; repeatable")
 
     static let manual = """
-        What to expect of a run:
+        Expected results:
             --expect held                 no check fails; or outside-guarantee
             --expect overlap              this check fails; or stale-write
-            --expect 'grants 2'           so many locks are granted; or `losses N`
-            --expect 'grant-at 30s..31s'  a lock is granted then; or `first-loss-at`
-            --expect 'max-failures 0'     at most so many requests fail
+            --expect 'grants 2'           exactly 2 locks are granted; or `losses N`
+            --expect 'grant-at 30s..31s'  a grant in this interval; or `first-loss-at`
+            --expect 'max-failures 0'     maximum number of failed requests
         """
 
     package let text: String

@@ -37,7 +37,7 @@ package struct FaultDescription: Sendable {
         quoted = "--\(timing) '\(text)'"
         guard words.count >= 4, words.count.isMultiple(of: 2) else {
             throw UsageError(
-                "--\(timing) '\(text)' is not a fault; write one like '10s kill node 2 for 5s', and see `redlock-sim help faults`"
+                "--\(timing) '\(text)' is not a fault; use a form like '10s kill node 2 for 5s', and see `redlock-sim help faults`"
             )
         }
         self.timing = timing

@@ -24,7 +24,7 @@ package struct FaultSyntax: Sendable {
         FaultSyntax(
             verb: "restart", kinds: ["node": .restart], parameters: ["for": "1s", "data": "with"],
             example: "restart node 2 for 3s without data",
-            help: "A node stops, and returns `with data` (the default) or `without data`, whatever its --persistence."),
+            help: "A node stops, and returns `with data` (the default) or `without data`, regardless of --persistence."),
         FaultSyntax(
             verb: "power-off", kinds: ["node": .powerOff], parameters: ["for": "forever"],
             example: "power-off node 1-3 for 20s",
@@ -38,7 +38,7 @@ package struct FaultSyntax: Sendable {
             verb: "switchover", kinds: ["node": .switchover], parameters: ["for": "5s", "lag": "10ms"],
             stores: [.redis], example: "switchover node 1 for 5s",
             help:
-                "A replica takes over the address at once, while the old primary goes on serving its open connections."),
+                "A replica takes over the address at once, while the old primary keeps serving its open connections."),
         FaultSyntax(
             verb: "partition", kinds: ["node": .partition, "client": .partition],
             parameters: linkParameters.merging(["direction": "both"]) { $1 },
@@ -62,15 +62,15 @@ package struct FaultSyntax: Sendable {
             verb: "delay", kinds: ["node": .delay, "client": .delay], parameters: linkParametersWithAmount,
             example: "delay node 4,5 by 80ms",
             help:
-                "Round trips take this much longer on average, and twice as much at most. It takes `from`, like a partition."
+                "Round trips take this much longer on average, and twice as much at most. Accepts `from`, like partition."
         ),
         FaultSyntax(
             verb: "loss", kinds: ["node": .loss, "client": .loss], parameters: linkParametersWithAmount,
             example: "loss client 2 by 10% for 30s",
-            help: "This share of messages is lost, and TCP sends them again. It takes `from`, like a partition."),
+            help: "This share of messages is lost, and TCP retransmits them. Accepts `from`, like partition."),
         FaultSyntax(
             verb: "slow", kinds: ["node": .slow], parameters: ["by": "", "for": "forever"],
-            example: "slow node 1 by 20ms", help: "A node needs this time for each command, so commands queue up."),
+            example: "slow node 1 by 20ms", help: "A node takes this long for each command, so commands queue up."),
         FaultSyntax(
             verb: "flush", kinds: ["node": .flush], parameters: [:], stores: [.redis], example: "flush node 1",
             help: "FLUSHALL deletes all keys of a node."),
@@ -79,7 +79,7 @@ package struct FaultSyntax: Sendable {
             parameters: ["for": "1ms", "policy": "volatile-lru", "by": "100%"], stores: [.redis],
             example: "evict node 1",
             help: "A node with the policy volatile-lru runs out of memory. It evicts all locks, and refuses new ones "
-                + "meanwhile. `policy` names another one, and `by` the share of commands that find no memory."),
+                + "meanwhile. `policy` sets the eviction policy, and `by` the share of commands affected."),
     ]
 
     private static let rare = [
@@ -90,7 +90,7 @@ package struct FaultSyntax: Sendable {
             verb: "slow-accept", kinds: ["node": .slowAccept], parameters: ["by": "", "for": "forever"],
             example: "slow-accept node 1 by 5ms",
             help:
-                "A node needs this time for each new connection, as for a TLS handshake, even if the client has given up. "
+                "A node takes this long for each new connection, as for a TLS handshake, even if the client has given up. "
                 + "Commands wait meanwhile."),
         FaultSyntax(
             verb: "fail", kinds: ["node": .fail], parameters: ["with": "", "for": "forever"],
@@ -99,14 +99,14 @@ package struct FaultSyntax: Sendable {
         FaultSyntax(
             verb: "promote", kinds: ["node": .promote], parameters: ["lag": "10ms"],
             stores: [.redis, .postgresql, .mariadb], example: "promote node 1 lag 500ms",
-            help: "A failover that takes no time."),
+            help: "An instant failover."),
         FaultSyntax(
             verb: "demote", kinds: ["node": .demote], parameters: ["for": "10s", "lag": "10ms"], stores: [.redis],
             example: "demote node 1 for 5s",
-            help: "The address leads to a read-only replica, which is promoted after `for`."),
+            help: "The address points to a read-only replica, which is promoted after `for`."),
         FaultSyntax(
             verb: "restore", kinds: ["node": .restore], parameters: ["age": ""], example: "restore node 1 age 10s",
-            help: "A node's virtual machine goes back to a snapshot of its memory."),
+            help: "A node's virtual machine is restored from a memory snapshot."),
         FaultSyntax(
             verb: "delete", kinds: ["node": .delete], parameters: ["lock": "1"], stores: [.redis],
             example: "delete node 1 lock 1", help: "The key of one lock vanishes from a node."),
@@ -116,7 +116,7 @@ package struct FaultSyntax: Sendable {
             help: "An operator changes the --persistence of a node."),
         FaultSyntax(
             verb: "flush-scripts", kinds: ["node": .flushScripts], parameters: [:], stores: [.redis],
-            example: "flush-scripts node 1", help: "SCRIPT FLUSH makes a node forget its scripts."),
+            example: "flush-scripts node 1", help: "SCRIPT FLUSH empties a node's script cache."),
         FaultSyntax(
             verb: "hide-info", kinds: ["node": .hideInfo], parameters: ["for": "forever"], stores: [.redis],
             example: "hide-info node 1", help: "A node refuses INFO."),
@@ -138,7 +138,7 @@ package struct FaultSyntax: Sendable {
             help: "`redlock admin forget-counters` deletes older fencing counters."),
         FaultSyntax(
             verb: "suspend", kinds: ["client": .suspend], parameters: ["for": "forever"],
-            example: "suspend client 1 for 40s", help: "A client's machine sleeps. Its clocks go on."),
+            example: "suspend client 1 for 40s", help: "A client's machine sleeps. Its clocks keep running."),
         FaultSyntax(
             verb: "freeze", kinds: ["client": .freeze], parameters: ["for": "forever", "lag": "0s"],
             example: "freeze client 1 for 40s lag 1s",
@@ -146,7 +146,7 @@ package struct FaultSyntax: Sendable {
                 "A client's virtual machine stops with its clocks. Its wall clock is corrected `lag` after it resumes."),
         FaultSyntax(
             verb: "shutdown", kinds: ["client": .shutdown], parameters: ["for": "forever"],
-            example: "shutdown client 1 for 5s", help: "A client shuts down in order, and starts again after `for`."),
+            example: "shutdown client 1 for 5s", help: "A client shuts down gracefully, and starts again after `for`."),
         FaultSyntax(
             verb: "break", kinds: ["client": .breakLock], parameters: ["lock": "1", "for": "10ms"],
             example: "break client 2 lock 1",
@@ -155,10 +155,10 @@ package struct FaultSyntax: Sendable {
         FaultSyntax(
             verb: "reset", kinds: ["node": .reset, "client": .reset],
             parameters: ["node": "all", "client": "all"], example: "reset client 1 from node 2",
-            help: "Connections are reset. Commands under way may still arrive."),
+            help: "Connections are reset. Commands in flight may still arrive."),
         FaultSyntax(
             verb: "block-dials", kinds: ["node": .blockDials, "client": .blockDials], parameters: linkParameters,
-            example: "block-dials client 1 for 10s", help: "New connections get no answer, and open ones go on working."
+            example: "block-dials client 1 for 10s", help: "New connections get no answer, and open ones keep working."
         ),
     ]
 
@@ -179,24 +179,24 @@ package struct FaultSyntax: Sendable {
                 --every '30s FAULT'      at random times, 30 s apart on average (Poisson)
 
             How long:
-                for 5s   for forever     always the same
+                for 5s   for forever     a fixed time
                 for 100ms..12s           a random time in this range, drawn for each fault
 
             Which nodes, zones or clients, counting from 1:
                 2   1,3   1-3   all      these, at the same time
                 any                      one, chosen at random each time
                 each                     all, each at its own random times
-                holder                   the client that holds a lock then, if any, as in
+                holder                   the current lock holder, if any, as in
                                          `pause holder for 40s`
 
             `zone` can replace `node` in any fault, as in `power-off zone any for 1m`. There
             are three zones: nodes 1, 4, 7... are in zone 1, nodes 2, 5, 8... in zone 2, and
             the others in zone 3. Clients are in no zone.
 
-            Faults may overlap: a node or a client is down until the last one has ended.
+            Faults may overlap: a node or a client is down until its last fault has ended.
             A node that is down forever returns with its next restart or failover.
 
-            The faults, with their defaults in brackets:
+            The faults, with their defaults in parentheses:
             \(entries.joined(separator: "\n"))
 
             \(StepDescription.manual)

@@ -14,11 +14,11 @@ extension Load {
                 + "without a rate, they run one after the other"),
         Option(
             "work", value: .text("TIME"),
-            help: "time under the lock, or a range such as 10ms..2s (requests 50ms, job 1m, leader forever)"),
+            help: "how long the lock is held, or a range such as 10ms..2s (requests 50ms, job 1m, leader forever)"),
         Option(
             "wait", value: .text("TIME"),
             help: "how long to wait for a holder; a quarantine does not count (requests 0s, otherwise forever)"),
-        Option("locks", value: .text("N"), help: "names that requests choose from, at most \(lockLimit) (1000)"),
+        Option("locks", value: .text("N"), help: "number of distinct lock names, at most \(lockLimit) (1000)"),
         Option(
             "duration", value: .text("TIME"),
             help: "length of the run (enough for the faults, and then for a TTL and a quarantine or for the work)"),
@@ -97,7 +97,7 @@ extension RunDescription {
         let workers = Int(mean + 5 * mean.squareRoot())
         guard workers < Load.concurrencyLimit else {
             throw UsageError(
-                "more than \(Load.concurrencyLimit) requests could be open at once; lower --rate, --wait or --work")
+                "more than \(Load.concurrencyLimit) requests could be pending at once; lower --rate, --wait or --work")
         }
         // While clients are killed, a single one may get all requests.
         return workers / (faults.contains(where: \.killsClients) ? 1 : options.clients) + 1

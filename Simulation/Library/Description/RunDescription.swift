@@ -180,7 +180,8 @@ extension RunDescription {
         if options.lock == .textbook {
             let protections = ["quarantine", "clock-watch", "fencing"].filter { settings[$0] != "off" }
             try refuse(
-                protections + ["profile", "mutant"], because: "the textbook lock has none; use --lock swift-redlock")
+                protections + ["profile", "mutant"],
+                because: "the textbook lock does not support it; use --lock swift-redlock")
             options.quarantine = 0
             options.watchesClocks = false
         }
@@ -194,9 +195,10 @@ extension RunDescription {
     /// The profile that draws the workload, the faults and all settings that are not given.
     package func profile() throws -> Profile {
         guard faults.isEmpty, steps.isEmpty else {
-            throw UsageError("--at and --every cannot be used: --profile draws the faults")
+            throw UsageError("--at and --every cannot be used: --profile generates the faults")
         }
-        try refuse(Load.options.map(\.name) + RunSetting.details.map(\.name), because: "--profile draws the workload")
+        try refuse(
+            Load.options.map(\.name) + RunSetting.details.map(\.name), because: "--profile generates the workload")
         return try value("profile", default: Profile.tolerated.rawValue).choice()
     }
 

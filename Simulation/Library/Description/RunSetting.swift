@@ -109,19 +109,19 @@ extension RunSetting {
             options.fencedClients = isOn ? options.clients : 0
         }.forUsers("on|off", default: "off", help: "the protected resource checks fencing tokens"),
         RunSetting("clock-watch", for: \.watchesClocks, as: .onOff)
-            .forUsers("on|off", default: "on", help: "renew when a node's clock gains"),
+            .forUsers("on|off", default: "on", help: "renew when a node's clock runs ahead"),
         RunSetting("drift-factor", for: \.driftPartsPerMillion, as: .driftFactor)
             .forUsers("N%", default: "1%", help: "allowed difference of clock rates"),
         RunSetting("node-timeout", for: \.nodeTimeout, as: timeout)
-            .forUsers("TIME", default: "500ms", help: "time until a node is late"),
+            .forUsers("TIME", default: "500ms", help: "time until a node's reply counts as late"),
         RunSetting("connect-timeout", for: \.connectTimeout, as: timeout)
-            .forUsers("TIME", default: "2s", help: "time to connect to a node"),
+            .forUsers("TIME", default: "2s", help: "timeout for connecting to a node"),
     ]
 
     static let randomness = [
-        Option("seed", value: .text("N"), help: "seed of all random choices; the first one of many runs (1)"),
-        Option("profile", value: .choice("PROFILE", Profile.allCases.map(\.rawValue)), help: "draw the run at random")
+        Option("seed", value: .text("N"), help: "random seed; with several runs, the first seed (1)"),
+        Option("profile", value: .choice("PROFILE", Profile.allCases.map(\.rawValue)), help: "generate a random run")
             .hidden(),
-        Option("mutant", value: .text("NAME"), help: "add a bug of `mutants --list`").hidden(),
+        Option("mutant", value: .text("NAME"), help: "inject a bug from `mutants --list`").hidden(),
     ]
 }

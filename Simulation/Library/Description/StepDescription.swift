@@ -6,10 +6,10 @@ struct StepDescription: Sendable {
 
     static let manual = """
         With steps, clients do only what the script says:
-            --at '1s client 1 acquires'   takes lock N, ttl TIME, wait TIME,
+            --at '1s client 1 acquires'   options: lock N, ttl TIME, wait TIME,
                                           renew on|off, max-hold TIME, attempts N
             --at '2s client 1 writes'     checks its lease, and writes `after TIME`
-            --at '3s client 1 extends'    takes ttl TIME
+            --at '3s client 1 extends'    option: ttl TIME
             --at '4s client 1 releases'   or `cancels`, while it waits
         A client has one request at a time. While it waits or holds a lock, it skips
         `acquires`; without a lock, it skips `writes`, `extends` and `releases`.
@@ -37,7 +37,7 @@ struct StepDescription: Sendable {
             let action = Step.Action.allCases.first(where: { $0.verb == words[3] })
         else {
             throw UsageError(
-                "--at '\(text)' is not a step; write one like '1s client 2 acquires wait 5s'. A client "
+                "--at '\(text)' is not a step; use a form like '1s client 2 acquires wait 5s'. A client "
                     + Step.Action.allCases.map(\.verb).alternatives)
         }
         let known = Self.parameters[action, default: []] + ["worker"]

@@ -52,7 +52,7 @@ package struct Experiment: Sendable {
         // `for` and `kill.for` are two names for one axis.
         let areDistinct = axes.allSatisfy { axis in axes.count { ".\($0.name)".hasSuffix(".\(axis.name)") } == 1 }
         guard axes.count <= 2, areDistinct else {
-            throw UsageError("--vary can be given at most twice, for different things")
+            throw UsageError("--vary can be given at most twice, with different names")
         }
         try description.refuse(axes.map(\.name), because: "--vary sets it")
         base = description
@@ -123,8 +123,8 @@ extension Experiment.Axis {
         let keys = Set(FaultSyntax.all.flatMap(\.parameters.keys) + FaultDescription.timings + ["fault", "zone"])
         guard keys.contains(key), Set(indices.map { base.faults[$0].verb }).count == 1 else {
             throw UsageError(
-                "cannot vary '\(name)'. Name a setting such as ttl, or a fault of this run and one of its parts, as in "
-                    + "failover.for; the parts are \(keys.sorted().alternatives)")
+                "cannot vary '\(name)'. Name a setting such as ttl, or a fault of this run and one of its parameters, as in "
+                    + "failover.for; the parameters are \(keys.sorted().alternatives)")
         }
         guard Set(indices.map { base.faults[$0].part(key) }).count == 1 else {
             throw UsageError(

@@ -74,7 +74,7 @@ package struct ExperimentResult: Sendable {
                 !disabled.isEmpty,
                 " The file or an option has turned off this library's \(disabled.joined(separator: " and ")) in all rows."
             ),
-            (any(.unfinishedOutage), " With >=, some runs ended before their outage did; see --duration."),
+            (any(.unfinishedOutage), " >= means that some runs ended during an outage; see --duration."),
             (
                 rows.count < experiment.cells.count,
                 " Interrupted after \(rows.count) of \(experiment.cells.count) rows."
@@ -82,7 +82,7 @@ package struct ExperimentResult: Sendable {
             (hasBug, " Some runs broke the guarantee although its assumptions held: that is a bug."),
             (
                 !hasBug && (any(.overlap) || any(.staleWrite)),
-                " No second holder or stale write was a bug of this library."
+                " No second holder or stale write was a bug in this library."
             ),
         ]
         return "\(Format.count(experiment.seeds, "run")) of \(lengths.alternatives) for each row. "

@@ -172,7 +172,7 @@ extension RunState {
     private mutating func updateClients(_ record: HistoryRecord.What) {
         switch record {
         case .clientBegan(let client, let clock, let wall):
-            endProcess(client, reason: "made anew")
+            endProcess(client, reason: "restarted")
             clients[client].setClocks(clock, wall: wall, at: now)
             clients[client].begin(lists: options.lists(of: client, at: now), at: now)
             compareRates()

@@ -85,7 +85,7 @@ extension Mutant {
                 "clock-watch-off", summary: "clock jumps are not noticed", killedBy: [.lossNotice],
                 workload: { $0.jumpMajorities() }),
             patched(
-                "lost-key-ignored", summary: "a lease goes on although no quorum has its key",
+                "lost-key-ignored", summary: "a lease stays valid although no quorum has its key",
                 killedBy: [.lossNotice], workload: { $0.strobeBetweenProbes() }),
             patched(
                 "missing-still-confirmed", summary: "a node that reported a missing key still counts as confirmed",
@@ -100,7 +100,7 @@ extension Mutant {
                 "no-check-after-subscribing", summary: "a release between the refusal and the subscription is missed",
                 killedBy: [.lostWakeUp, .liveness], workload: { $0.waitInPeace() }),
             patched(
-                "no-fallback", summary: "a waiter without messages never tries again",
+                "no-fallback", summary: "a waiter without messages never retries",
                 killedBy: [.lostWakeUp, .liveness],
                 workload: { $0.waitForForeigners() }),
             patched(
@@ -130,13 +130,13 @@ extension Mutant {
     private static var nodeMutants: [Mutant] {
         [
             patched(
-                "delete-without-check", summary: "a release deletes the key whatever its owner ID is",
+                "delete-without-check", summary: "a release deletes the key without checking the owner ID",
                 killedBy: [.ownership]),
             patched(
                 "set-without-nx", summary: "an acquire overwrites another client's key",
                 killedBy: [.ownership, .overlap]),
             patched(
-                "extend-without-check", summary: "an extension raises the expiry whatever the owner ID is",
+                "extend-without-check", summary: "an extension raises the expiry without checking the owner ID",
                 killedBy: [.ownership]),
             patched(
                 "extend-sets-missing", summary: "an extension sets a missing key", killedBy: [.ownership]),
@@ -152,7 +152,7 @@ extension Mutant {
             ("list-switched-at-once", .leavesOutBoth, "clients go from the old list of nodes to the new one at once"),
             (
                 "list-step-too-short", .leavesOneBehind,
-                "clients get the new list of nodes alone while one still has the old one"
+                "clients use only the new node list while another client still uses the old list"
             ),
         ]
         return mistakes.map { name, mistake, summary in
@@ -175,7 +175,7 @@ extension Mutant {
         blind.clock = .blindToSuspend
         blind.workload = { $0.pauseHolders(.suspend) }
         var withoutWall = Mutant(
-            "client-gain-ignored", summary: "a gain of the wall clock on the boot clock is ignored",
+            "client-gain-ignored", summary: "the wall clock running ahead of the boot clock is ignored",
             killedBy: [.clockGain])
         withoutWall.clock = .withoutWall
         withoutWall.workload = { $0.stopHolders() }
@@ -187,7 +187,7 @@ extension Mutant {
             $0.options.autoRenewing = 1_000
         }
         var stubborn = Mutant(
-            "maximum-attempts-ignored", summary: "a request ignores its maximum of attempts", killedBy: [.limits])
+            "maximum-attempts-ignored", summary: "a request ignores its attempt limit", killedBy: [.limits])
         stubborn.dropsMaximumAttempts = true
         stubborn.workload = { $0.options.maximumAttempts = 1_000 }
         return [wall, blind, withoutWall, endless, stubborn]

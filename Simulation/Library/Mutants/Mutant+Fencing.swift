@@ -16,7 +16,7 @@ extension Mutant {
                 killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.fence() }),
             patched(
                 "number-equal-is-acceptance",
-                summary: "a node that already has the number counts as having accepted it",
+                summary: "a node that already has the token counts as having accepted it",
                 killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.fence(equalProposals: true) }),
             patched(
                 "one-acceptance-is-enough", summary: "one acceptance is enough for a token",
@@ -25,21 +25,21 @@ extension Mutant {
                 "fencing-from-clock", summary: "the token is the client's clock time",
                 killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.fence() }),
             patched(
-                "node-accepts-lower", summary: "a node accepts lower numbers",
+                "node-accepts-lower", summary: "a node accepts lower tokens",
                 killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.fence() }),
             patched(
-                "raise-not-checked-against-token", summary: "a number is raised even if another client has the lock",
+                "raise-not-checked-against-token", summary: "a counter is raised even if another client has the lock",
                 killedBy: [.ownership],
                 workload: { $0.become(PackageResources.raise_after_expiry_sim) }),
             patched(
-                "any-number-is-believed", summary: "any reported number is adopted",
+                "any-number-is-believed", summary: "any reported counter is adopted",
                 killedBy: [.fencingRange, .liveness], workload: { $0.plantBadCounters() }),
             patched(
-                "numbers-expire", summary: "numbers expire by the node's clock",
+                "numbers-expire", summary: "counters expire by the node's clock",
                 killedBy: [.fencingOrder, .outOfOrderWrite],
                 workload: { $0.fence(settingNodeClocks: true) }),
             patched(
-                "forgets-without-low-water-mark", summary: "old numbers are deleted without a low-water mark",
+                "forgets-without-low-water-mark", summary: "old counters are deleted without a low-water mark",
                 killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.fence(forgettingCounters: true) }),
             resource,
         ]

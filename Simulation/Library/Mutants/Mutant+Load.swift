@@ -8,7 +8,7 @@ extension Mutant {
         return [
             fromDecision,
             patched(
-                "no-in-flight-limit", summary: "every command is sent at once, however many wait for the nodes",
+                "no-in-flight-limit", summary: "every command is sent at once, however many are in flight",
                 killedBy: [.load],
                 workload: { $0.become(PackageResources.burst_sim) }),
             patched(
@@ -18,7 +18,7 @@ extension Mutant {
                 "acquires-first", summary: "extensions wait behind acquires", killedBy: [.load],
                 workload: { $0.become(PackageResources.extension_in_burst_sim) }),
             patched(
-                "extensions-first", summary: "acquires wait behind all extensions, also those that have time",
+                "extensions-first", summary: "acquires wait behind all extensions, even those that are not urgent",
                 killedBy: [.load],
                 workload: { $0.become(PackageResources.acquires_beside_leases_sim) }),
             patched(
@@ -28,7 +28,7 @@ extension Mutant {
                 "late-grant-counts", summary: "a late grant counts, however long ago its server was confirmed",
                 killedBy: [.quarantine], workload: { $0.become(PackageResources.late_grant_of_old_primary_sim) }),
             patched(
-                "release-not-repeated", summary: "a release that got an error is not repeated",
+                "release-not-repeated", summary: "a release that got an error is not retried",
                 killedBy: [.orphanKey], workload: { $0.become(PackageResources.refused_release_sim) }),
         ]
     }

@@ -35,7 +35,7 @@ extension Mutant {
                 killedBy: [.quarantine],
                 workload: { $0.delayGrant() }),
             patched(
-                "first-use-believed", summary: "a new client takes a server without a record for a new one",
+                "first-use-believed", summary: "a new client assumes that a server without a record is new",
                 killedBy: twoHolders,
                 workload: { $0.exposeHolderToNewProcess() }),
             patched(
@@ -47,10 +47,10 @@ extension Mutant {
                 killedBy: [.recovery, .liveness],
                 workload: { $0.failOverUnderFleet() }),
             patched(
-                "lost-record-ignored", summary: "a record that is gone begins no quarantine", killedBy: [.quarantine],
+                "lost-record-ignored", summary: "a lost record does not start a quarantine", killedBy: [.quarantine],
                 workload: { $0.flushBetweenLocks() }),
             patched(
-                "without-confirmation", summary: "an open connection counts for ever", killedBy: twoHolders,
+                "without-confirmation", summary: "an open connection is trusted forever", killedBy: twoHolders,
                 workload: { $0.switchOverTwice() }),
             patched(
                 "failed-dial-confirms", summary: "a confirmation counts although its new connection has failed",
@@ -60,7 +60,7 @@ extension Mutant {
                 "renewals-quarantined", summary: "renewals do not count in a quarantine", killedBy: [.retention],
                 workload: { $0.loseDataTwice() }),
             patched(
-                "without-reclaim", summary: "a holder does not set a lost key again", killedBy: [.retention],
+                "without-reclaim", summary: "a holder does not restore a lost key", killedBy: [.retention],
                 workload: { $0.loseDataTwice() }),
             patched(
                 "lazy-reclaim", summary: "a holder that notices a loss of data waits for its next regular renewal",
@@ -70,7 +70,7 @@ extension Mutant {
                 "late-reclaim", summary: "a holder reclaims after the quarantine", killedBy: [.repair],
                 workload: { $0.pauseHolderThroughQuarantine() }),
             patched(
-                "missing-key-is-a-timeout", summary: "a holder goes on although its key is gone after the quarantine",
+                "missing-key-is-a-timeout", summary: "a holder continues although its key is gone after the quarantine",
                 killedBy: [.lossNotice],
                 workload: { $0.pauseHolderThroughQuarantine() }),
             patched(

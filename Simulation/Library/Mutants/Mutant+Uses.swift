@@ -13,7 +13,8 @@ extension Mutant {
                 killedBy: [.minimumHold],
                 workload: { $0.use(as: .kept) }),
             patched(
-                "job-record-without-quorum", summary: "a job goes on although no quorum has read or stored its record",
+                "job-record-without-quorum",
+                summary: "a job continues although no quorum has read or stored its record",
                 killedBy: [.once],
                 workload: { $0.restartAllDuringJobs() }),
             patched(
@@ -21,11 +22,12 @@ extension Mutant {
                 killedBy: [.once],
                 workload: { $0.use(as: .kept) }),
             patched(
-                "attempts-are-not-counted", summary: "a run that fails is tried again without a limit",
+                "attempts-are-not-counted", summary: "a failed run is retried without a limit",
                 killedBy: [.once],
                 workload: { $0.use(as: .kept) }),
             patched(
-                "late-write-replaces", summary: "a node takes the record of a holder that was paused beyond its lease",
+                "late-write-replaces",
+                summary: "a node accepts the record of a holder that was paused beyond its lease",
                 killedBy: [.once],
                 workload: { $0.pauseJobs() }),
             patched(
@@ -61,13 +63,15 @@ extension Mutant {
                     $0.options.wait = 0
                 }),
             patched(
-                "readers-ignore-writers", summary: "a node lets a reader in beside a writer", killedBy: twoHolders,
+                "readers-ignore-writers", summary: "a node admits a reader while a writer holds the lock",
+                killedBy: twoHolders,
                 workload: { $0.use(as: .shared) }),
             patched(
-                "writers-ignore-readers", summary: "a node lets a writer in beside readers", killedBy: twoHolders,
+                "writers-ignore-readers", summary: "a node admits a writer while readers hold the lock",
+                killedBy: twoHolders,
                 workload: { $0.use(as: .shared) }),
             patched(
-                "waiting-writers-are-passed", summary: "a node lets new readers in while a writer waits",
+                "waiting-writers-are-passed", summary: "a node admits new readers while a writer waits",
                 killedBy: [.passing],
                 workload: { $0.readAllTheTime() }),
             patched(
@@ -90,7 +94,7 @@ extension Mutant {
                 killedBy: [.overtaking], workload: { $0.waitInQueue(for: .several) }),
             patched(
                 "next-reader-is-not-notified",
-                summary: "a node that lets a reader in does not notify the reader behind it",
+                summary: "a node that admits a reader does not notify the reader behind it",
                 killedBy: [.idle], workload: { $0.waitInQueue(for: .shared) }),
             patched(
                 "permits-are-counted",
@@ -105,7 +109,7 @@ extension Mutant {
                 killedBy: [.liveness], workload: { $0.abandonPermits() }),
             patched(
                 "first-name-is-checked",
-                summary: "a node that is asked for several names looks only whether the first is free",
+                summary: "a node that is asked for several names checks only whether the first is free",
                 killedBy: twoHolders, workload: { $0.lockTogether() }),
             patched(
                 "first-name-is-set", summary: "a node that grants several names sets only the first",

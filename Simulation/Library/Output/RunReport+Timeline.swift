@@ -63,7 +63,7 @@ extension RunReport {
                 \(summary)
                 <h2>Timeline</h2>
                 <p class="help">A client's bar is its lease, and a node's bar is the key of the client with the same colour.
-                Point at anything for details, and drag to zoom. \(note)</p>
+                Hover for details, and drag to zoom. \(note)</p>
                 <p><button id="in">Zoom in</button> <button id="out">Zoom out</button> <button id="earlier">Earlier</button>
                 <button id="later">Later</button>
                 <label id="locks">Showing <select id="lock"></select> of \(schedule.options.resources) locks</label></p>

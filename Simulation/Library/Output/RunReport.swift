@@ -40,7 +40,7 @@ package struct RunReport: Sendable {
             ),
             (
                 !waits && measured.unansweredRequests > schedule.options.clients && schedule.options.load != nil,
-                "\(measured.unansweredRequests) requests were still open when the run ended"
+                "\(measured.unansweredRequests) requests were still pending when the run ended"
             ),
             (measured.requests == 0, "no client made a request"),
         ].filter(\.0).map(\.1)
@@ -109,7 +109,7 @@ package struct RunReport: Sendable {
         guard schedule.options.lock == .library else {
             return outcome.verdict == .held
                 ? "Safe in this run: no second holder, and no stale write."
-                : "Not safe in this run. Whether this lock promises more is for its documentation to say."
+                : "Not safe in this run. See this lock's documentation for what it guarantees."
         }
         guard let violation = outcome.headline else {
             return "Within the guarantee: the lock never had a second holder."

@@ -24,7 +24,7 @@ enum TimelineScript {
         const period = span => [...new Set([span.from, Math.min(span.to, data.end)].map(seconds))].join(" to ");
         const hues = [210, 130, 290, 25, 175, 330, 85, 250];
         const symbols = {
-          "loss": ["✖", "told of the loss"], "failure": ["|", "request failed"], "skipped": ["○", "step skipped"],
+          "loss": ["✖", "loss reported"], "failure": ["|", "request failed"], "skipped": ["○", "step skipped"],
           "stale-write": ["▼", "stale write"], "fenced-write": ["▽", "write refused by fencing"],
         };
         const areas = {

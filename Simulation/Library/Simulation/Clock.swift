@@ -49,7 +49,7 @@ package struct Clock: Sendable {
     }
 
     package mutating func setRate(_ rate: Int64, at time: Int64) {
-        precondition(rate > -Self.billion, "a clock does not run backwards")
+        precondition(rate > -Self.billion, "a clock must not run backwards")
         rebase(at: time)
         self.rate = rate
     }

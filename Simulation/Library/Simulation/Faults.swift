@@ -84,7 +84,7 @@ extension Faults {
         case .reset: cluster.reset(link, network: &network, timeline: &timeline)
         case .blockDials: network.links[link].blocksDials += 1
         case .partition: network.block(link, direction: fault.direction)
-        default: preconditionFailure("\(fault.kind) is no fault of a link")
+        default: preconditionFailure("\(fault.kind) is not a link fault")
         }
     }
 
@@ -117,7 +117,7 @@ extension Faults {
         case .shutdown: clients.shutDown(client, network: &network, timeline: &timeline)
         case .skewClient: clients.stepClock(of: client, by: fault.amount, timeline: &timeline)
         case .driftClient: clients.setRate(of: client, to: fault.amount, timeline: &timeline)
-        default: preconditionFailure("\(fault.kind) is no fault of a client")
+        default: preconditionFailure("\(fault.kind) is not a client fault")
         }
     }
 
@@ -184,7 +184,7 @@ extension Faults {
         case .flushScripts: cluster.nodes[node].stored.flushScripts()
         case .setCounters: cluster.nodes[node].change(at: timeline.now) { $0.raiseCounters(to: fault.amount) }
         case .forgetCounters: cluster.nodes[node].forgetCounters(olderThan: fault.amount, at: timeline.now)
-        default: preconditionFailure("\(fault.kind) is no fault of a node")
+        default: preconditionFailure("\(fault.kind) is not a node fault")
         }
     }
 

@@ -52,7 +52,7 @@ package struct Randomness: RandomNumberGenerator, Sendable {
     mutating func logarithmic(_ range: ClosedRange<Int64>) -> Int64 {
         let low = range.lowerBound
         let high = range.upperBound
-        precondition(low > 0, "a logarithmic range is positive")
+        precondition(low > 0, "a logarithmic range must be positive")
         // First a power of two between the ends, with equal chances; then a number between this power and the next.
         var steps: Int64 = 0
         while low << (steps + 1) <= high { steps += 1 }

@@ -86,7 +86,7 @@ final class Adapter: LockUnderTest {
             try? await Task.sleep(for: Self.pingInterval)
         }
         fail(
-            "has answered no ping for 10 s; flush its output after each line, and do not wait for a lock in the loop that reads"
+            "has not answered a ping for 10 s; flush its output after each line, and do not wait for a lock in the read loop"
         )
     }
 
@@ -100,7 +100,7 @@ final class Adapter: LockUnderTest {
         func refuse(_ reason: String) -> Never { fail("printed '\(line.excerpt())': \(reason)") }
         guard let message = try? JSON(parsing: line), case .string(let name) = message["event"] else {
             refuse(
-                #"each line must be a JSON object with an "event", and with whole numbers only; write logs to standard error"#
+                #"each line must be a JSON object with an "event", and numbers must be integers; write logs to standard error"#
             )
         }
         // A misspelt "valid_until_ms" would mean a lease without end, and the library would be blamed for the overlaps.
@@ -123,7 +123,7 @@ final class Adapter: LockUnderTest {
             refuse("the event must be pong, granted, busy, failed, renewed or lost")
         }
         guard case .number(let id) = message["id"], let lease = state.withLock({ $0.requests[id] }) else {
-            refuse(#""id" must be the number of an acquire"#)
+            refuse(#""id" must be the ID of an acquire request"#)
         }
         // Read before the wall clock, so that a pause in between can only shorten the lease.
         let now = ContinuousClock.now
@@ -135,7 +135,7 @@ final class Adapter: LockUnderTest {
             validity = .milliseconds(end) - .microseconds(WallClock.microseconds)
         }
         guard lease.take(event, validUntil: now + (validity ?? AdapterLease.longestValidity)) else {
-            refuse("an acquire gets one of granted, busy and failed, and only a grant can be renewed or lost")
+            refuse("answer each acquire once, with granted, busy or failed; only a grant can be renewed or lost")
         }
         if event == .renewed { onRenewal() }
     }

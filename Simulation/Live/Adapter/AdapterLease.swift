@@ -56,8 +56,8 @@ final class AdapterLease: LeaseUnderTest {
 
     func waitForLoss() async -> RedlockError? {
         while case let state = state.withLock({ $0 }), !state.isReleased {
-            if state.isLost { return RedlockError(.lost, "its library reported the loss") }
-            if state.validUntil <= .now { return RedlockError(.lost, "its validity ended") }
+            if state.isLost { return RedlockError(.lost, "the library reported the loss") }
+            if state.validUntil <= .now { return RedlockError(.lost, "the lease expired") }
             try? await Task.sleep(for: Self.lossInterval)
         }
         return nil

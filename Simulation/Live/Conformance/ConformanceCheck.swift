@@ -49,7 +49,8 @@ package struct ConformanceCheck: Sendable {
 
     private func check(_ rule: Rule, keyFormat: KeyFormat) throws -> Entry {
         guard nodes >= rule.fewestNodes else {
-            return Entry(rule: rule, finding: Finding(.notApplicable, "it needs at least \(rule.fewestNodes) nodes"))
+            return Entry(
+                rule: rule, finding: Finding(.notApplicable, "this rule needs at least \(rule.fewestNodes) nodes"))
         }
         var entry = Entry(rule: rule, finding: Finding(.inconclusive, "the check was interrupted"))
         for _ in 0..<Self.tries where entry.finding.result == .inconclusive && !isInterrupted() {

@@ -121,7 +121,7 @@ extension Finding.Result {
         case .failed: ("✖", "The library broke the rule. A red line in the timeline marks the moment.")
         case .inconclusive: ("?", "The run could not show whether the library follows the rule.")
         case .survived: ("✓", "The lock withstood a fault that Redlock does not cover.")
-        case .notSurvived: ("△", "The lock did not withstand the fault. This is a limit of Redlock, and not a bug.")
+        case .notSurvived: ("△", "The lock did not withstand the fault. This is a limitation of Redlock, not a bug.")
         case .notApplicable: ("–", "The rule does not apply to this library or to this number of nodes.")
         }
     }

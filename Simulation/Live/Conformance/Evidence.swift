@@ -151,7 +151,8 @@ extension Evidence {
         let request = try request(of: client, lock: lock)
         guard let time = request.grantedAt, Double(time) <= seconds * 1e9 else {
             throw Finding(
-                .inconclusive, "client \(client) had not got a free lock after \(Format.number(seconds)) s of the run")
+                .inconclusive,
+                "client \(client) had not acquired a free lock after \(Format.number(seconds)) s of the run")
         }
         return request
     }
@@ -181,7 +182,7 @@ extension Evidence {
         guard !keys.isEmpty else {
             throw Finding(
                 .inconclusive,
-                "no key in database 0 contains the name of the lock; let the adapter turn off any hashing of names")
+                "no key in database 0 contains the name of the lock; turn off any hashing of names in the adapter")
         }
     }
 

@@ -111,7 +111,7 @@ extension Rule {
     /// One request meets the outage. Three follow it, because a connection from before the restart may fail one of them.
     /// Lock 3 then shows whether the script for a release is loaded again.
     private static let afterRestart = Rule(
-        name: "after-restart", summary: "a free lock must be granted once a restart and one TTL are over",
+        name: "after-restart", summary: "a free lock must be granted one TTL after a restart",
         script: { nodes in
             """
             nodes \(nodes.count)

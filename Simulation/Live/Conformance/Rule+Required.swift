@@ -251,7 +251,7 @@ extension Rule {
             let refused = run.requests.filter { $0.refusedAt ?? .max < run.end - 2 * Format.second }
             guard !refused.isEmpty else {
                 throw Finding(
-                    .inconclusive, "no attempt was refused within 5 s; let the adapter turn retries off if wait_ms is 0"
+                    .inconclusive, "no attempt was refused within 5 s; turn retries off in the adapter if wait_ms is 0"
                 )
             }
             for request in refused {

@@ -37,10 +37,10 @@ struct AdapterLiveTests {
     @Test(
         "an adapter that violates the protocol causes an error, and leaves no process",
         arguments: [
-            ("exit 3", "has exited"), ("sleep 600", "no ping"), ("echo hello; wait", "printed 'hello'"),
+            ("exit 3", "has exited"), ("sleep 600", "answered a ping"), ("echo hello; wait", "printed 'hello'"),
             (#"echo '{"event": "granted", "id": 1, "valid_ms": 5}'; wait"#, "which is a Unix time"),
             ("cat /dev/zero", "JSON object"),
-            (#"echo '{"event": "granted", "id": 9}'; wait"#, "the number of an acquire"),
+            (#"echo '{"event": "granted", "id": 9}'; wait"#, "the ID of an acquire"),
             (#"echo '{"event": "granted", "id": 1, "validMs": 5}'; wait"#, "'validMs' is not a field"),
         ])
     func broken(script: String, message: String) async throws {

@@ -13,11 +13,13 @@ struct Answers: Monitor {
         switch record {
         case .granted(let caller, _, let attempt, _, _, _):
             expect(
-                run.callers[caller].phase == .waiting, of: caller, else: "was granted a lock that it does not wait for")
+                run.callers[caller].phase == .waiting, of: caller,
+                else: "was granted a lock that it was not waiting for")
             expect(attempt >= 0, of: caller, else: "was granted a lock without an attempt")
         case .refused(let caller, _, _, _):
             expect(
-                run.callers[caller].phase == .waiting, of: caller, else: "was refused a lock that it does not wait for")
+                run.callers[caller].phase == .waiting, of: caller,
+                else: "was refused a lock that it was not waiting for")
         case .extensionAsked(let caller): extensions[caller, default: 0] += 1
         case .extensionAnswered(let caller):
             extensions[caller, default: 0] -= 1

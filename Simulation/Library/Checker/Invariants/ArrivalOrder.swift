@@ -30,7 +30,7 @@ struct ArrivalOrder: Monitor {
             findings.expect(
                 !run.isClearlyAhead(other, of: winner), .overtaking,
                 else:
-                    "\(client: winner.client) was granted \(winner.request.lock), and \(client: other.client) had asked "
+                    "\(client: winner.client) was granted \(winner.request.lock), although \(client: other.client) had asked "
                     + "\(Format.length(winner.askedAt - other.askedAt)) earlier")
         }
     }

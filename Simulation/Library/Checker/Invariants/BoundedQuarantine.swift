@@ -13,7 +13,7 @@ struct BoundedQuarantine: Monitor {
         case .after(.suspected(let client, let node)):
             findings.expect(
                 run.mayExpireEarly(node, for: client) || run.nodes[node].dataLoss != nil, .recovery,
-                else: "\(client: client) warned of \(node: node), and nothing had happened to its clock or its keys")
+                else: "\(client: client) warned about \(node: node), although the node's clock and keys were intact")
         case .after(.toldOfQuarantine(let client, let node, let end)):
             guard run.anyFault.active == 0, let start = metAt[node], run.clients[client].beganAt > start,
                 !run.mayHaveJumped(node, for: client)
@@ -22,7 +22,7 @@ struct BoundedQuarantine: Monitor {
             findings.expect(
                 end <= start + run.options.longestQuarantine + SimulationOptions.confirmationLifetime, .recovery,
                 else:
-                    "a new process of \(client: client) waits for \(node: node) until \(Format.seconds(end)), beyond one quarantine"
+                    "a new process of \(client: client) waits for \(node: node) until \(Format.seconds(end)), longer than one quarantine"
             )
         default: break
         }

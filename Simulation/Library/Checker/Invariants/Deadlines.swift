@@ -17,11 +17,13 @@ struct Deadlines: Monitor {
                 let dueAt = caller.request.deadline + Nanoseconds(grace + longestInterruption(in: run))
                 findings.expect(
                     caller.phase != .waiting || run.time(of: caller.client) <= dueAt, .answers,
-                    else: "\(client: caller.client) waits for an answer long after the deadline of its request")
+                    else:
+                        "\(client: caller.client) is still waiting for an answer long after the deadline of its request"
+                )
                 let since = max(releasingSince[index, default: 0], run.clients[caller.client].faults.last)
                 findings.expect(
                     caller.phase != .releasing || run.now - since <= grace, .answers,
-                    else: "\(client: caller.client) waits for the end of a release")
+                    else: "\(client: caller.client) is still waiting for a release to finish")
             }
         default: break
         }

@@ -71,7 +71,7 @@ struct FencingTokens: Monitor {
         findings.violate(
             .outOfOrderWrite, excuse: excuses[[writer.id, last.id]],
             message:
-                "the resource accepted a write of \(writer.holder), granted at \(Format.seconds(writer.grantedAt)), after "
-                + "one of \(last.holder), which asked for the lock only at \(Format.seconds(last.start))")
+                "the resource accepted a write from \(writer.holder), granted at \(Format.seconds(writer.grantedAt)), after "
+                + "a write from \(last.holder), which asked for the lock only at \(Format.seconds(last.start))")
     }
 }

@@ -56,8 +56,8 @@ struct Liveness: Monitor {
         findings.expect(
             wait.total <= options.livenessBound + setBack + (isPlain ? 0 : options.memory), .liveness,
             else:
-                "lock \(Format.letter(resource)) was wanted and free for \(Format.length(wait.total)) without any fault, "
-                + "and nobody got it in \(Format.count(wait.attempts, "attempt"))")
+                "lock \(Format.letter(resource)) had waiters and was free for \(Format.length(wait.total)) without any fault, "
+                + "but nobody acquired it in \(Format.count(wait.attempts, "attempt"))")
         if isStarving, isPlain, options.lyingQueues == 0 { checkWakeUp(resource, in: run, findings: &findings) }
     }
 
@@ -75,7 +75,7 @@ struct Liveness: Monitor {
         guard run.options.allLists.allSatisfy({ $0.intersection(available).count > $0.count / 2 }) else { return }
         findings.violate(
             .lostWakeUp,
-            message: "lock \(Format.letter(resource)) was wanted and free, and nobody has tried to get it since "
+            message: "lock \(Format.letter(resource)) was free and had waiters, but nobody has tried to get it since "
                 + Format.seconds(waits[resource].triedAt))
     }
 

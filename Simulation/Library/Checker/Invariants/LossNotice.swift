@@ -44,7 +44,8 @@ struct LossNotice: Monitor {
         let gone = client.nodes.filter { isKnownToLackKey($0, of: lease, in: run) }
         findings.expect(
             client.margin(without: gone) > 0, .lossNotice,
-            else: "\(lease.holder) still relies on \(lease.lock), although it can know that \(gone.count) of "
+            else:
+                "\(lease.holder) still relies on \(lease.lock), although it could have detected that \(gone.count) of "
                 + "\(client.nodes.count) nodes lack its key")
     }
 

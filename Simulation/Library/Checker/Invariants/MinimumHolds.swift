@@ -17,7 +17,7 @@ struct MinimumHolds: Monitor {
             keptOn[command.attempt, default: NodeSet()].insert(command.node)
             findings.expect(
                 worked.contains(command.attempt), .minimumHold,
-                else: "\(run.name(command.attempt)) left a minimum hold, and its work never began")
+                else: "\(run.name(command.attempt)) left a minimum hold, although its work never began")
         case .after(.released(let caller)):
             // After a fault, the release may not have reached a quorum.
             guard let lease = run.lease(of: caller), let minimum = lease.request.minimumHold, lease.ending == .released,

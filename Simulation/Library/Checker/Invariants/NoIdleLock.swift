@@ -25,7 +25,7 @@ struct NoIdleLock: Monitor {
         if let since {
             findings.expect(
                 run.now - since <= run.handOverBound, .idle,
-                else: "\(caller.request.lock) was free for the caller that had waited longest, and nobody got it for "
+                else: "\(caller.request.lock) was free for the caller that had waited longest, but nobody got it for "
                     + Format.length(run.now - since))
         }
         guard isIdle(caller.resource, in: run) else { return }

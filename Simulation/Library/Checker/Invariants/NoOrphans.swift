@@ -91,7 +91,7 @@ struct NoOrphans: Monitor {
         }
         findings.expect(
             orphans.isEmpty, .orphanKey,
-            else: "the attempt of \(run.name(number)) was over at \(Format.seconds(endedAt)), and its key is still on "
+            else: "the attempt of \(run.name(number)) ended at \(Format.seconds(endedAt)), but its key is still on "
                 + orphans.map { "\(node: $0)" }.joined(separator: ", "))
         guard settled != client.nodes else { return }
         checks.add(.check, subject: Int(number), at: run.now + max(run.options.releaseGrace, attempt.ttl / 6))

@@ -17,7 +17,7 @@ struct NoStarvation: Monitor {
                 findings.expect(
                     other.ticket > run.callers[index].ticket, .order,
                     else:
-                        "\(lease.holder) was granted \(lease.lock) for a task that came after another which still waits"
+                        "\(lease.holder) was granted \(lease.lock) ahead of an earlier task that is still waiting"
                 )
             }
             guard lease.request.mode == .shared, other.request.mode == .exclusive, run.options.lyingQueues == 0,
@@ -26,7 +26,7 @@ struct NoStarvation: Monitor {
             findings.expect(
                 lease.start - other.askedAt <= bound, .passing,
                 else:
-                    "\(lease.holder) was let in as a reader of \(lease.lock), and \(client: other.client) had waited to "
+                    "\(lease.holder) was granted \(lease.lock) as a reader, although \(client: other.client) had waited to "
                     + "write for \(Format.length(lease.start - other.askedAt))")
         }
     }

@@ -12,7 +12,7 @@ struct Ownership: Monitor {
         }
         switch command.effect {
         case .set(let other): expect(other == nil, else: "replaced the key of \(run.name(other ?? -1))")
-        case .created: expect(false, else: "set a missing key by a renewal")
+        case .created: expect(false, else: "recreated a missing key during a renewal")
         case .partlySet: expect(false, else: "set only some of its names")
         case .raised(let owner): expect(owner == command.attempt, else: "renewed the key of \(run.name(owner))")
         case .deleted(let owner): expect(owner == command.attempt, else: "deleted the key of \(run.name(owner))")

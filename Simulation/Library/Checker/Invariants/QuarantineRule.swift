@@ -16,7 +16,8 @@ struct QuarantineRule: Monitor {
             findings.violate(
                 .quarantine,
                 message:
-                    "\(lease.holder) was granted after \(Format.length(length.count)), which outlasts the quarantine")
+                    "\(lease.holder) was granted a lock after an attempt of \(Format.length(length.count)), which outlasts the quarantine"
+            )
         }
 
         let replaced = client.nodes.filter { node in

@@ -29,7 +29,7 @@ struct RepairRule: Monitor {
                 else: "\(lease.holder) sent a repair although its last renewal had failed")
             findings.expect(
                 run.time(of: client) + .milliseconds(milliseconds) <= expiry(of: attempt, in: run), .repair,
-                else: "\(lease.holder) sent a repair whose key would outlive the others of its lease")
+                else: "\(lease.holder) sent a repair whose key would outlive the other keys of its lease")
         default: break
         }
     }

@@ -46,6 +46,6 @@ struct RequestLimits: Monitor {
         guard let most = caller.request.maximumAttempts else { return }
         findings.expect(
             attempts <= most, .limits,
-            else: "\(client: caller.client) made \(attempts) attempts for a request that may make \(most)")
+            else: "\(client: caller.client) made \(attempts) attempts for a request that is limited to \(most)")
     }
 }

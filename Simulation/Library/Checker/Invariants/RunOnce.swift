@@ -63,7 +63,7 @@ struct RunOnce: Monitor {
         let client = run.clients[lease.client]
         findings.expect(
             client.isQuorum(client.nodes.filter { job.copies[$0]?.stored == .succeeded }), .once,
-            else: "\(lease.holder) was told that its success is stored, and no quorum has it")
+            else: "\(lease.holder) was told that its success is stored, but no quorum has the record")
     }
 
     private mutating func begin(_ number: Int64, under lease: ObservedLease, in run: RunState, findings: inout Findings)

@@ -27,7 +27,7 @@ struct TimelyWrites: Monitor {
             findings.countStaleWrite(of: writer)
             findings.violate(
                 .staleWrite, excuse: run.excuse(forOverlapOf: writer, with: last) ?? delays[id],
-                message: "a write of \(writer.holder) arrived after a later grant, to \(last.holder) at "
+                message: "a write from \(writer.holder) arrived after a later grant, to \(last.holder) at "
                     + "\(Format.seconds(last.grantedAt)); \(writer.holder) had checked its lease at \(Format.seconds(checkedAt))"
             )
         default: break

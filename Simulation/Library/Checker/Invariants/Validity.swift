@@ -13,7 +13,7 @@ struct Validity: Monitor {
             let backers = client.nodes.filter { run.promises[lease.attempt, on: $0].lasts(until: lease.validUntil) }
             findings.expect(
                 client.isQuorum(backers), .validity,
-                else: "the lease of \(lease.holder) on \(lease.lock) is valid for longer than its key must last on "
+                else: "the lease of \(lease.holder) on \(lease.lock) outlasts the guaranteed lifetime of its key on "
                     + "\(client.nodes.count - backers.count) of \(Format.count(client.nodes.count, "node"))")
         default: break
         }

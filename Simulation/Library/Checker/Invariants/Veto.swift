@@ -40,7 +40,7 @@ struct Veto: Monitor {
                 findings.expect(
                     !hasVeto(node, over: lease, in: run), .veto,
                     else:
-                        "the grant of \(lease.lock) to \(lease.holder) needed a recovering node, and \(node: node) had refused or could still answer"
+                        "the grant of \(lease.lock) to \(lease.holder) needed a recovering node, although \(node: node) had refused or could still answer"
                 )
             }
         default: break
