@@ -298,7 +298,7 @@ extension InMemoryNodes.Node {
 }
 
 extension Redlock {
-    /// Creates an instance on nodes in memory, for tests. It is the class that a service uses, on the nodes' clock.
+    /// Creates a client of in-memory nodes, for tests. The client runs the production code and uses the nodes' clock.
     ///
     /// - Throws: `RedlockError` with the code `invalidArgument` for a setting out of its range, or with `system` if the process
     ///   may not open another file descriptor: the event loop needs three.
@@ -312,7 +312,7 @@ extension Redlock {
         }
     }
 
-    /// Creates an instance on nodes in memory, runs `body` with it, and shuts it down, also if `body` throws.
+    /// Creates a client of in-memory nodes, runs `body` with it, and shuts it down, even if `body` throws.
     ///
     /// - Returns: The value that `body` returned.
     /// - Throws: The error that `body` threw, or what the initializer throws.

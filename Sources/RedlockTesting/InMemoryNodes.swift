@@ -4,10 +4,10 @@ internal import RedlockIO
 internal import RedlockNodeModel
 internal import RedlockPlatform
 
-/// Nodes in this process, for tests of code that locks: no server, no socket.
+/// In-memory nodes for testing code that uses locks, without servers or sockets.
 ///
-/// They do what Redis does with the library's commands, expiry included. The class, the decisions and the event loop of
-/// `Redlock` are those of production; only the network and the servers are replaced.
+/// The nodes execute the library's commands as Redis does, including key expiry. `Redlock` runs its production logic
+/// and event loop; only the network and the servers are replaced.
 ///
 /// ```swift
 /// let nodes = InMemoryNodes(5)
@@ -54,9 +54,9 @@ public final class InMemoryNodes: Sendable {
 
     /// What a node stores under a key.
     public struct Key: Hashable, Sendable {
-        /// A random value that names the attempt which set the key.
+        /// A random value that identifies the attempt that set the key.
         public let ownerID: String
-        /// How long the node keeps the key.
+        /// The time until the key expires.
         public let remaining: Duration
     }
 
@@ -64,15 +64,15 @@ public final class InMemoryNodes: Sendable {
     let time: TimeSource
     let keepsKeys: Bool
 
-    /// Creates nodes that are up, and have been for a month.
+    /// Creates running nodes with an uptime of one month.
     ///
     /// - Parameters:
     ///   - count: 1 to 15.
     ///   - clock: The clock of the nodes and of every `Redlock` on them. Default: the machine's.
-    ///   - keepsKeys: Whether a node has its keys after a restart, and grants at once, as a database does. Default true. If
-    ///     false, it has lost them, as Redis may: holders reclaim their locks, and new locks wait for the quarantine.
+    ///   - keepsKeys: Whether a node keeps its keys across a restart and grants locks immediately, as a database does. Default true. If
+    ///     false, the node loses its keys, as Redis may: holders reclaim their locks, and new locks wait for the quarantine.
     public init(_ count: Int, clock: ManualClock? = nil, keepsKeys: Bool = true) {
-        precondition((1...Limits.nodes).contains(count), "1 to \(Limits.nodes) nodes, not \(count)")
+        precondition((1...Limits.nodes).contains(count), "expected 1 to \(Limits.nodes) nodes, got \(count)")
         let time = clock.map { TimeSource.manual($0.time) } ?? .machine
         self.time = time
         self.keepsKeys = keepsKeys
@@ -86,7 +86,8 @@ public final class InMemoryNodes: Sendable {
 // MARK: - Inspecting
 
 extension InMemoryNodes {
-    /// What each node stores under a key; nil for nothing. The key is `Redlock.Configuration.keyPrefix` and the resource's name.
+    /// What each node stores under a key; nil where the key is missing. The key is `Redlock.Configuration.keyPrefix`
+    /// followed by the resource's name.
     public func keys(of key: some Redlock.ResourceConvertible) -> [Key?] {
         let key = ResourceKey(bytes: key.lockResource.bytes)
         let now = self.now
@@ -115,7 +116,7 @@ extension InMemoryNodes {
     public func hasKey(_ key: some Redlock.ResourceConvertible) -> Bool { keys(of: key).contains { $0 != nil } }
 
     /// How many instances of `Redlock` are subscribed to the key on at least one node: their callers wait for its release.
-    /// To test an order, use ``queueLength(of:)``.
+    /// To test the order of waiters, use ``queueLength(of:)``.
     public func waiters(for key: some Redlock.ResourceConvertible) -> Int {
         let channel = Channel.name(of: key.lockResource.bytes)
         return state.withLock { state in
@@ -127,9 +128,9 @@ extension InMemoryNodes {
         }
     }
 
-    /// How many requests have an entry in the wait queue of a key on every node that works. Only the first request of an instance of
-    /// `Redlock` has one, and none while that instance holds the lock exclusively: its other tasks queue in the process. Requests that were made
-    /// at the same instant of a ``ManualClock`` have no order.
+    /// The number of requests that are in the key's wait queue on every working node. Each `Redlock` instance queues
+    /// only its first request there, and none while it holds the lock exclusively; its other tasks queue in the
+    /// process. The order of requests made at the same ``ManualClock`` instant is unspecified.
     public func queueLength(of key: some Redlock.ResourceConvertible) -> Int {
         let refusing = state.withLock { $0.nodes.map { !$0.stored.errors.isEmpty } }
         return indices.filter { self[$0].answers && !refusing[$0] }.map { self[$0].queueLength(of: key.lockResource) }
@@ -180,9 +181,10 @@ extension InMemoryNodes {
         }
     }
 
-    /// Sets a key on all nodes that do not have it, as another process that takes the lock. Nobody extends or releases it.
+    /// Simulates another client acquiring the lock: sets the key on all nodes that do not have it. The key is never
+    /// renewed or released.
     ///
-    /// - Returns: The owner ID of that process, as in ``holder(of:)``.
+    /// - Returns: The owner ID of the simulated client, as in ``holder(of:)``.
     @discardableResult
     public func holdAsAnotherClient(_ key: some Redlock.ResourceConvertible, for time: Duration) -> String {
         let key = key.lockResource
@@ -202,15 +204,15 @@ extension InMemoryNodes {
 }
 
 extension InMemoryNode {
-    /// Deletes a key on this node alone.
+    /// Deletes a key on this node only.
     public func deleteKey(_ key: some Redlock.ResourceConvertible) {
         let key = key.lockResource
         nodes.change(index) { node, _ in node.delete(ResourceKey(bytes: key.bytes)) }
     }
 
-    /// Sets a key on this node alone if it does not have it, as another process whose attempt got no quorum.
+    /// Simulates another client's attempt that reached no quorum: sets the key on this node only, unless it exists.
     ///
-    /// - Returns: The owner ID of that process.
+    /// - Returns: The owner ID of the simulated client.
     @discardableResult
     public func holdAsAnotherClient(_ key: some Redlock.ResourceConvertible, for time: Duration) -> String {
         let key = key.lockResource
@@ -294,12 +296,12 @@ extension InMemoryNodes: RandomAccessCollection {
     public subscript(index: Int) -> InMemoryNode { InMemoryNode(nodes: self, index: index) }
 }
 
-/// One of ``InMemoryNodes``, and what a test does to it.
+/// A single node of ``InMemoryNodes``, with methods to inject faults.
 public struct InMemoryNode: Sendable {
     let nodes: InMemoryNodes
     let index: Int
 
-    /// Its name in errors, votes and events.
+    /// The node's name in errors, votes and events.
     public var name: String { "memory-\(index + 1)" }
 
     /// Kills the server. Connections end, and new ones are refused until ``start()``.
@@ -307,7 +309,7 @@ public struct InMemoryNode: Sendable {
         nodes.change(index) { node, _ in node.isRunning = false }
     }
 
-    /// Starts a server that was stopped; does nothing if it runs.
+    /// Starts a stopped server; does nothing if the server is running.
     public func start() {
         nodes.change(index) { [nodes] node, _ in
             if !node.isRunning { node.start(keepsKeys: nodes.keepsKeys) }
@@ -324,7 +326,7 @@ public struct InMemoryNode: Sendable {
         nodes.change(index) { node, _ in node.hangs = true }
     }
 
-    /// Lets a server that hangs run again. It executes the commands that it got meanwhile.
+    /// Resumes a hung server, which then executes the commands that it received in the meantime.
     public func resume() {
         nodes.change(index) { node, _ in node.hangs = false }
     }
@@ -344,7 +346,7 @@ public struct InMemoryNode: Sendable {
         nodes.change(index) { node, _ in node.stored.errors = [] }
     }
 
-    /// Makes every command take this long, there and back. Default zero.
+    /// Sets the round-trip time of every command. Default zero.
     public func delay(by time: Duration) {
         nodes.change(index) { node, _ in node.delay = time.limitedNanoseconds }
     }

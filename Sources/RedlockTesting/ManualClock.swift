@@ -1,8 +1,8 @@
 package import RedlockIO
 
-/// A clock that a test moves by hand, for ``InMemoryNodes`` and every `Redlock` on them.
+/// A clock that a test advances manually, for ``InMemoryNodes`` and every `Redlock` on them.
 ///
-/// A test of a lock that is lost after 30 s takes a moment:
+/// A test can let a 30 s lease run out without waiting in real time:
 ///
 /// ```swift
 /// let clock = ManualClock()
@@ -13,7 +13,7 @@ package import RedlockIO
 /// print(lease.isValid)  // false: the loss was reported a tenth of the TTL ahead
 /// ```
 ///
-/// The times in leases and events count on this clock; `Lease.remaining` and `Lease.isValid` go by it. `Task.sleep` does not.
+/// Leases and events use this clock, including `Lease.remaining` and `Lease.isValid`. `Task.sleep` does not.
 public final class ManualClock: Sendable {
     package let time = ManualTime()
     /// The reading of `time` at which the clock stops, in nanoseconds.
@@ -24,15 +24,15 @@ public final class ManualClock: Sendable {
         end = time.nanoseconds + Duration.longestInMemory.limitedNanoseconds
     }
 
-    /// Moves the clock on, from deadline to deadline: renewals, timeouts, retries and expiries on the way happen at their times.
-    /// Returns when all of that is done. Tasks that it resumed may not have run yet.
+    /// Advances the clock one deadline at a time, so that renewals, timeouts, retries and expiries happen at their
+    /// scheduled times. Returns when all of them have been processed. Resumed tasks may not have run yet.
     ///
-    /// A call of `runOnSchedule` that has begun gets each of its runs and retries on the way. The clock stands still until the body has ended, but
-    /// for at most one second of real time, so that a body can also wait for the test.
+    /// An active `runOnSchedule` call performs every run and retry that becomes due. The clock waits for each body to
+    /// finish, but for at most one second of real time, so that a body can also wait for the test.
     ///
-    /// - Parameter duration: Zero or more. Zero lets everything happen that is due now. The clock stops after 50 years.
+    /// - Parameter duration: Zero or more. Zero processes everything that is due now. The clock stops after 50 years.
     public func advance(by duration: Duration) async {
-        precondition(duration >= .zero, "time does not go back: \(duration)")
+        precondition(duration >= .zero, "cannot advance by a negative duration: \(duration)")
         await time.advance(by: min(duration.limitedNanoseconds, max(end - time.nanoseconds, 0)))
     }
 }
