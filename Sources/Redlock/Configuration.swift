@@ -5,12 +5,12 @@ internal import RedlockRedis
 extension Redlock {
     /// The settings of a ``Redlock``. The defaults suit nodes up to 150 ms away, and work that takes seconds.
     public struct Configuration: Sendable {
-        /// For how long a node that may have lost locks grants no new ones. Default: 3 s for requests, and 36 to 66 s for jobs.
+        /// How long a node grants no new locks after a possible data loss. Default: 3 s for requests, and 36 to 66 s for jobs.
         ///
-        /// It begins when the first client notices a restart, a failover or a `FLUSHALL`, and stores that under the key
-        /// `redlock:node` after the ``keyPrefix``. Holders set their keys again meanwhile, and calls wait instead of failing. Until
-        /// 36 s have passed, the node's grant counts only if all nodes that answer grant; a job needs all nodes.
-        /// No attempt may take longer than the shortest quarantine.
+        /// The quarantine begins when the first client detects a restart, a failover or a `FLUSHALL`, and records it
+        /// under the key `redlock:node` (after the ``keyPrefix``). Meanwhile holders restore their keys, and calls wait
+        /// instead of failing. For the first 36 s, the node's grant counts only if every responding node grants the
+        /// lock; a job needs all nodes. No attempt may take longer than the shortest quarantine.
         ///
         /// **A second holder is possible if nodes lose a holder's key, and the holder does not restore it within the shortest
         /// quarantine among the clients of that lock.** ``Quarantine/fixed(_:)`` can rule that out. The rule follows the grace period
@@ -32,8 +32,8 @@ extension Redlock {
         /// If a node's clock gains on the client's, holders renew at once. After a gain of more than 3 s, this client also applies the
         /// ``quarantine`` to that node. A key that vanishes is repaired if a quorum still has it; otherwise the lease is lost at once.
         ///
-        /// If the wall clock of this machine gains on its boot clock, held leases are renewed at once. A lease that
-        /// may be over is not valid before its renewal.
+        /// If this machine's wall clock jumps ahead of its boot clock, held leases are renewed immediately. A lease
+        /// that may have expired is invalid until it has been renewed.
         ///
         /// If false, jumps go unnoticed, a missing key ends a lease at once only if a quorum reports it,
         /// and the order of waiters may be off by the difference between the nodes' clocks.
@@ -42,47 +42,51 @@ extension Redlock {
 
         /// How long a node may take to answer before it counts as late. Default 500 ms; 1 ms to 1 minute.
         ///
-        /// A late node gets no new attempts until it has caught up, but its answers still count. A call that depends on late nodes
-        /// waits for six times this time, up to 3 s, and never for less than this time itself. Automatic renewals wait for as long as
-        /// the lease is valid. So raise it only if answers take over 3 s. Keep it above the slowest node's usual delay: after other
-        /// nodes have lost data, a request waits only this long for the refusal of a node that still has the key. During that
-        /// recovery, a value below 500 ms counts as 500 ms.
+        /// A late node gets no new attempts until it has caught up, but its replies still count. A call that depends on
+        /// late nodes waits six times this timeout, capped at 3 s but never less than the timeout itself. Automatic
+        /// renewals wait as long as the lease is valid. So raise the timeout only if replies take over 3 s. Keep it
+        /// above the slowest node's usual latency: after other nodes have lost data, a request waits only this long for
+        /// a refusal from a node that still has the key. During that recovery, a value below 500 ms counts as 500 ms.
         ///
-        /// The time is for one round trip. If the list has a SQL server, a command may take three times as long, because it waits
-        /// for the transaction under way. With etcd it may take four times as long.
+        /// The timeout covers one round trip. If the list has a SQL server, a command may take three times as long, because it waits
+        /// for the transaction in progress. With etcd it may take four times as long.
         ///
         /// The silence timeout is ten times this, and at least 30 s. If a node leaves a command unanswered for that
         /// long, the client closes the connection and connects again. It does so sooner if the node answers on a new connection.
         public var nodeTimeout = Duration(Settings.standard.nodeTimeout)
 
-        /// After how long a try to connect and sign in is late, and another begins beside it. Default 2 s; 1 ms to 1 minute. A SQL server gets at least 10 s.
+        /// How long connecting and authenticating may take before another attempt starts in parallel. Default 2 s; 1 ms
+        /// to 1 minute. A SQL server gets at least 10 s.
         ///
-        /// Requests of a new client wait for its first try, and the ``nodeTimeout`` begins after that. When connections
-        /// end or nodes hang, each request waits for one try and one late answer: on Redis 5 s by default. After twice that time of an outage,
-        /// requests fail at the end of their own wait.
+        /// A new client's requests wait for its first connection attempt; the ``nodeTimeout`` starts after that. When
+        /// connections close or nodes hang, each request waits for one connection attempt and one late reply: 5 s by
+        /// default on Redis. Once an outage has lasted twice that long, requests fail at the end of their own wait.
         ///
-        /// Keep it below the ``quarantine``: a holder whose try hangs cannot reach the next primary meanwhile.
+        /// Keep this timeout below the ``quarantine``: while a connection attempt hangs, a holder cannot reach the new
+        /// primary.
         public var connectTimeout = Duration(Settings.standard.connectTimeout)
 
-        /// How much the clocks of this machine and the nodes may differ in rate, as a share of the TTL. Default 0.01;
-        /// 0 to 0.5. The validity is shorter than the TTL by this share and 2 ms.
+        /// The allowed clock drift between this machine and the nodes, as a fraction of the TTL. Default 0.01; 0 to
+        /// 0.5. A lease is valid for its TTL minus this fraction and 2 ms.
         public var driftFactor = Double(Settings.standard.driftPartsPerMillion) / 1_000_000
 
-        /// The pause after an attempt that too few nodes answered. Default 100 ms; 1 ms to 1 minute. Up to 100 ms are added at random.
+        /// The delay before retrying when too few nodes responded. Default 100 ms; 1 ms to 1 minute. Up to 100 ms of
+        /// jitter is added.
         public var retryDelay = Duration(Settings.standard.retryDelay)
 
         /// The longest random time that is added to ``retryDelay``. Default 100 ms; 0 to 1 minute.
         package var retryJitter = Duration(Settings.standard.retryJitter)
 
-        /// How long a waiting caller that gets no notification pauses before it asks the nodes again. Default 1 s; 1 ms to
-        /// 1 hour. The pause is random: from this to 1.5 times this.
+        /// The polling interval of a waiting caller that receives no notification. Default 1 s; 1 ms to 1 hour. Up to
+        /// 50% of jitter is added.
         ///
-        /// It covers releases of which this client gets no message: clients of other Redlock libraries publish none, a
-        /// message can be lost with a connection, and a user may not be allowed to subscribe. It costs one command for
-        /// each node, and for each resource that a process waits for. A waiter that has died keeps its turn for twice this time and 0.5 s.
+        /// Polling detects releases that this client is not notified of: other Redlock libraries publish no messages, a
+        /// message can be lost with a connection, and a user may not be allowed to subscribe. Each poll costs one
+        /// command per node and awaited resource. A dead waiter keeps its place in the queue for twice this interval
+        /// plus 0.5 s.
         ///
-        /// If the nodes keep no wait queues, it is also the time after which tasks that hand a lock on among themselves pause
-        /// for a ``retryDelay``, so that other processes get it.
+        /// If the nodes have no wait queues, tasks of one process pass a lock among themselves for this long, and then
+        /// pause for a ``retryDelay`` so that other processes can acquire it.
         public var fallbackDelay = Duration(Settings.standard.fallbackDelay)
 
         /// For `redlock-sim live`, whose scenarios must end after a given number of attempts. Nil for no limit.
@@ -93,10 +97,10 @@ extension Redlock {
         public var lossMargin: Duration?
 
         /// The longest time that a lease may be held, renewals included; at least 10 ms. Default nil: no limit, so a body that hangs
-        /// keeps all others out until its process ends. It counts on the client's monotonic clock.
+        /// blocks all other clients until its process exits. Measured on the client's monotonic clock.
         public var maximumHold: Duration?
 
-        /// The prefix of every resource's name in its key. Default empty: the key is the name. 0 to 1,023 bytes.
+        /// The prefix that is added to a resource's name to form its key. Default empty: the key is the name. 0 to 1,023 bytes.
         public var keyPrefix: String {
             get { String(decoding: keyPrefixBytes, as: UTF8.self) }
             set { keyPrefixBytes = [UInt8](newValue.utf8) }
@@ -105,14 +109,15 @@ extension Redlock {
         /// The same as bytes, because the command takes any.
         package var keyPrefixBytes: [UInt8] = []
 
-        /// Into how many parts the names of locks are divided on a Redis Cluster. Default 1: all locks are on one shard. 1 to 256.
+        /// The number of partitions that locks are distributed over on a Redis Cluster. Default 1: all locks are on one shard. 1 to 256.
         ///
         /// Each partition has a hash slot of its own, and the slots are spread evenly, so a multiple of the number of shards
         /// divides the load. A failover delays only the partitions of its shard. A partition costs a thread, and a connection to
         /// each node once it is used.
         ///
-        /// A cluster refuses clients whose number differs from that of its first client. Resources that are locked together need
-        /// the same hash tag, as `{order:7}:items` and `{order:7}:total` have. The ``keyPrefix`` must have none.
+        /// A cluster rejects clients whose partition count differs from that of its first client. Resources that are
+        /// locked together need the same hash tag, such as `{order:7}:items` and `{order:7}:total`. The ``keyPrefix``
+        /// must not contain a hash tag.
         public var partitions = 1
 
         /// Whether the client only reads locks, so that connecting must store nothing.
@@ -121,31 +126,34 @@ extension Redlock {
         /// Whether every exclusive lock gets a fencing token, as for `redlock run --fencing`.
         package var fencing = false
 
-        /// How this client names itself on the nodes. Default ``Holder/process``: the name of its host, its process ID and its
-        /// start time stand behind the owner ID of each lock that it holds, and its connections have a name (`CLIENT SETNAME`).
+        /// How this client identifies itself on the nodes. Default ``Holder/process``: the host name, process ID and
+        /// start time are appended to the owner ID of each lock, and connections are named (`CLIENT SETNAME`).
         ///
-        /// `redlock status` prints it. Everybody who may read the nodes can read it. No decision depends on it, and clients with
-        /// different settings exclude each other.
+        /// `redlock status` prints this label, and anyone with read access to the nodes can see it. It is informational
+        /// only: clients with different settings still exclude each other.
         public var holder = Holder.process
 
         /// The TLS files for all nodes, of every store. Setting one turns TLS on: a Unix socket, or a URL that turns TLS off, is then
         /// an error. A URL may name its own files instead.
         ///
-        /// Redis needs the package trait `TLS`. Default: the authorities of the system, no client certificate.
+        /// Redis needs the package trait `TLS`. Default: the system's CA certificates, no client certificate.
         public var tls = TLS()
 
-        /// Returns the credentials for a node, if they change while the process runs: tokens of a cloud, passwords from a vault.
-        /// Default nil: those of the URLs.
+        /// Provides a node's credentials if they change at run time, such as cloud tokens or passwords from a vault.
+        /// Default nil: use the credentials in the URLs.
         ///
-        /// Its argument is an element of ``Redlock/nodes``. It may return nil for a node whose URL has the credentials. It is not
-        /// asked for a URL with the option `password-file`; that file is read at the same moments.
+        /// The argument is an element of ``Redlock/nodes``. Return nil to use the credentials in that node's URL. The
+        /// closure is not called for a URL with the option `password-file`; that file is read on the same schedule
+        /// instead.
         ///
-        /// It is called once a minute for each node, and with each reconnect, which tries the last result first.
-        /// A connection to Redis then signs in again, and other stores keep their sessions. A node that is down is dialled several
-        /// times in the first second, and then up to twice a second, so cache a token for as long as it is valid.
+        /// The closure is called once a minute per node, and on each reconnect, which tries the previous result first.
+        /// A Redis connection then authenticates again; other stores keep their sessions. The client reconnects to a
+        /// failed node several times in the first second, and then up to twice a second, so cache a token for as long
+        /// as it is valid.
         ///
-        /// If the closure throws, its last result stays in use; without one, the connection fails with the error's text. After a
-        /// minute its task is cancelled. If a call has not returned after 2 s, a reconnect makes another beside it, and the first success counts.
+        /// If the closure throws, the previous result stays in use; if there is none, the connection fails with the
+        /// error's text. A call is cancelled after a minute. If a call has not returned after 2 s, a reconnect starts
+        /// another in parallel and uses the first successful result.
         public var credentials: (@Sendable (_ node: String) async throws -> Credentials?)?
 
         package private(set) var observers: [@Sendable (Event) -> Void] = []
@@ -163,16 +171,16 @@ extension Redlock {
 }
 
 extension Redlock.Configuration {
-    /// Settings for connections by TLS (version 1.2 or later).
+    /// Settings for TLS connections (version 1.2 or later).
     ///
-    /// Each connection has the files read again for the next one, so a certificate can be replaced without a restart. The
-    /// certificate of a server must be for the host of its URL: for the name, or for the IP address.
+    /// Each new connection reloads the files for the next connection, so certificates can be rotated without a restart.
+    /// A server's certificate must match the host name or IP address in its URL.
     public struct TLS: Hashable, Sendable {
-        /// A file with the certificates of trusted authorities, as PEM. Default nil: the authorities of the system.
+        /// The path of a PEM file with trusted CA certificates. Default nil: the system's CA certificates.
         public var authorities: String?
-        /// A file with this client's certificate and its chain, as PEM. Default nil: none. Given together with ``key``.
+        /// The path of a PEM file with the client certificate and its chain. Default nil: none. Requires ``key``.
         public var certificate: String?
-        /// A file with the key of ``certificate``, as PEM, without a passphrase.
+        /// The path of a PEM file with the private key of ``certificate``, without a passphrase.
         public var key: String?
 
         /// Creates settings from the paths of PEM files.
@@ -240,7 +248,8 @@ extension Redlock.Configuration {
         guard keyPrefixBytes.count < Limits.resourceBytes else {
             throw RedlockError(
                 .invalidArgument,
-                "keyPrefix has \(keyPrefixBytes.count) bytes; with a name it must fit into \(Limits.resourceBytes)")
+                "keyPrefix has \(keyPrefixBytes.count) bytes; the limit for prefix and name together is \(Limits.resourceBytes)"
+            )
         }
     }
 
@@ -250,7 +259,7 @@ extension Redlock.Configuration {
     ///   resource.
     package func key(of resource: Resource) throws(RedlockError) -> [UInt8] {
         guard !resource.isSeveral else {
-            throw RedlockError(.invalidArgument, "several resources are named here; name one", resource: resource)
+            throw RedlockError(.invalidArgument, "expected one resource, but got several", resource: resource)
         }
         guard !resource.bytes.isEmpty else {
             throw RedlockError(
@@ -260,7 +269,7 @@ extension Redlock.Configuration {
             !resource.bytes.elementsEqual(Partition.countKey.utf8)
         else {
             throw RedlockError(
-                .invalidArgument, "\(resource) is the key of the nodes' own record; use another name")
+                .invalidArgument, "\(resource) is reserved for internal use; use another name")
         }
         try refuseURL(resource.bytes, as: "the resource name")
         // Avoid a copy if there is no prefix.

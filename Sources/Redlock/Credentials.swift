@@ -1,7 +1,7 @@
 internal import RedlockIO
 
 extension Redlock.Configuration {
-    /// What a client signs in with at one node; see ``credentials``.
+    /// The user name and password for one node; see ``credentials``.
     public struct Credentials: Sendable, CustomStringConvertible, CustomReflectable {
         fileprivate let user: String?
         fileprivate let password: String
@@ -16,7 +16,7 @@ extension Redlock.Configuration {
             self.password = password
         }
 
-        /// A text without the password.
+        /// A description that omits the password.
         public var description: String { "credentials of \(user ?? "the URL's user")" }
         /// A mirror without the password, for `dump`.
         public var customMirror: Mirror { Mirror(self, children: [:]) }

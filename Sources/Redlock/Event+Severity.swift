@@ -3,11 +3,11 @@ extension Redlock.Event {
     public enum Severity: Comparable, Hashable, Sendable {
         /// A step of ordinary locking or waiting. There can be many per second.
         case debug
-        /// A run of a job has begun or ended in order, or a problem is over.
+        /// A job run started or ended normally, or a problem was resolved.
         case info
-        /// Something is wrong with a node, a lease or a schedule, and locking goes on.
+        /// Something is wrong with a node, a lease or a schedule, but locking continues.
         case warning
-        /// Work has failed or was stopped, or a request has failed for another reason than contention.
+        /// Work has failed or was stopped, or a request has failed for a reason other than contention.
         case error
     }
 

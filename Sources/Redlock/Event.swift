@@ -18,8 +18,8 @@ extension Redlock {
                 self.rawValue = rawValue
             }
 
-            /// The request waits behind others. ``Event/position`` is its position in the queue. It comes when the request queues behind others of
-            /// this process, and again whenever the nodes name another position among the requests of all processes.
+            /// The request is queued at ``Event/position``. Reported when the request queues behind others in this
+            /// process, and again whenever the nodes report a new position among the requests of all processes.
             public static let queued = Kind(rawValue: "queued")
             /// An attempt began: all nodes are being asked. ``Event/attempt`` is its number.
             public static let attempt = Kind(rawValue: "attempt")
@@ -28,7 +28,7 @@ extension Redlock {
             /// The fencing token was too low, so the nodes are offered ``Event/proposedFencingToken``. This takes another
             /// round trip.
             public static let fencingTokenRaised = Kind(rawValue: "fencingTokenRaised")
-            /// An attempt failed and will be repeated in ``Event/retryIn`` at the latest.
+            /// An attempt failed and will be retried in ``Event/retryIn`` at the latest.
             public static let retry = Kind(rawValue: "retry")
             /// The lock was acquired. It is valid for ``Event/expiresIn``.
             public static let acquired = Kind(rawValue: "acquired")
@@ -39,39 +39,41 @@ extension Redlock {
             /// A renewal failed. The lease is still valid for ``Event/expiresIn``. A renewal that waits for slow nodes has not failed;
             /// ``nodeStalled`` reports those nodes.
             public static let renewalFailed = Kind(rawValue: "renewalFailed")
-            /// A node that did not have the lease's key has it now. ``Event/node`` is its endpoint.
+            /// The lease's key was set on a node where it was missing. ``Event/node`` is the node's endpoint.
             public static let repaired = Kind(rawValue: "repaired")
-            /// The lease is lost, and its holder knows it. Its validity ends in ``Event/expiresIn``. A shutdown is no loss.
+            /// The lease was lost, and its holder has been notified. The lease expires in ``Event/expiresIn``. Not
+            /// reported for a shutdown.
             public static let lost = Kind(rawValue: "lost")
-            /// The last reference to a lease went away before its release. It is not renewed any more, and its lock expires.
+            /// A lease was deallocated without being released. Renewal stops, and the lock expires.
             public static let dropped = Kind(rawValue: "dropped")
             /// The lease was released.
             public static let released = Kind(rawValue: "released")
             /// The lease has ended, but no quorum has confirmed its release. The client retries in the background. Until that succeeds
-            /// or the TTL is over, other clients may find the lock held.
+            /// or the TTL expires, other clients may find the lock held.
             public static let releaseFailed = Kind(rawValue: "releaseFailed")
             /// An attempt at ``Event/run`` began in this process. ``Event/runAttempt`` is its number.
             public static let runStarted = Kind(rawValue: "runStarted")
-            /// The run is done. ``Event/code`` is `notRecorded` if too few nodes have recorded that.
+            /// The run succeeded. ``Event/code`` is `notRecorded` if too few nodes recorded the success.
             public static let runSucceeded = Kind(rawValue: "runSucceeded")
             /// An attempt at a run failed, or could not be recorded. ``Event/reason`` says why. If its process has died, the next
             /// holder of the job's lock reports it. ``Event/code`` is `attemptsExhausted` if it was the last attempt.
             public static let runFailed = Kind(rawValue: "runFailed")
-            /// This process waits for ``Event/retryIn`` before it asks for a run that has failed.
+            /// This process waits for ``Event/retryIn`` before retrying a failed run.
             public static let runDelayed = Kind(rawValue: "runDelayed")
             /// An attempt at a run was cancelled or shut down. Another process can take the run over.
             public static let runInterrupted = Kind(rawValue: "runInterrupted")
-            /// Scheduled runs were not done in time, and are left out. ``Event/run`` is the first of them. Each process reports
-            /// a run that it gives up, and the next holder of the job's lock reports those that no process has waited for.
+            /// Scheduled runs were skipped because they were not completed in time. ``Event/run`` is the first of them.
+            /// Each process reports the runs that it abandons; the next holder of the job's lock reports runs that no
+            /// process was waiting for.
             public static let runSkipped = Kind(rawValue: "runSkipped")
             /// A connection to a node was established.
             public static let nodeConnected = Kind(rawValue: "nodeConnected")
-            /// A node is unavailable: its connection ended, or the first connection failed. The next try is in
-            /// ``Event/retryIn``, and tries go on. Reported once until ``nodeConnected``, and again only if the
-            /// kind of problem changes. ``Event/reason`` says which problem it is:
+            /// A node is unavailable: its connection closed, or the first connection failed. The client keeps
+            /// reconnecting, next in ``Event/retryIn``. Reported once until ``nodeConnected``, and again only if the
+            /// kind of problem changes. ``Event/reason`` describes the problem:
             ///
             /// - There is no answer at the address.
-            /// - The node answers, but gives no locks (the password, too many clients, a replica, a Sentinel).
+            /// - The node answers, but cannot grant locks (wrong password, too many clients, a replica, a Sentinel).
             /// - The node answers that it is not ready.
             public static let nodeDisconnected = Kind(rawValue: "nodeDisconnected")
             /// A node is slow or hangs: a command is unanswered after the node timeout. Reported once until ``nodeResponsive`` or a reconnect.
@@ -84,27 +86,28 @@ extension Redlock {
             /// A node's clock has gained on this machine's, or a key has vanished from it. Holders renew or repair their keys.
             /// ``Event/reason`` has the details. At most once a minute for each node.
             public static let nodeExpiresEarly = Kind(rawValue: "nodeExpiresEarly")
-            /// A quarantine is over, and the node grants to requests again. Jobs may have to wait longer.
+            /// A quarantine ended, and the node grants locks again. Jobs may have to wait longer.
             public static let nodeQuarantineEnded = Kind(rawValue: "nodeQuarantineEnded")
-            /// A node is the same server as another node of the list. ``Event/reason`` names the other node, which
-            /// has the server's one vote; this node has none. Reported once for each pair, until the pair changes.
+            /// Two nodes in the list are the same server, so this node's vote does not count. ``Event/reason`` names
+            /// the other node. Reported once for each pair, until the pair changes.
             public static let sameServer = Kind(rawValue: "sameServer")
-            /// A fact about a node could not be read. ``Event/reason`` says which fact and why. Locking goes on
-            /// without it. Reported once for a node's identity, and once for its clock.
+            /// A node could not be verified. ``Event/reason`` says which check failed and why. Locking continues
+            /// without that check. Reported once for a node's identity, and once for its clock.
             public static let nodeUnverified = Kind(rawValue: "nodeUnverified")
-            /// A node has a memory limit and evicts keys, locks among them. ``Event/reason`` names the policy. Reported once for
+            /// A node has a memory limit and evicts keys, including locks. ``Event/reason`` names the policy. Reported once for
             /// each node.
             public static let nodeEvicts = Kind(rawValue: "nodeEvicts")
-            /// A release that a node had not confirmed was given up. The key on that node expires after its TTL.
+            /// The client stopped retrying a release that a node had not confirmed. The key on that node expires after
+            /// its TTL.
             public static let releaseDropped = Kind(rawValue: "releaseDropped")
-            /// This process asks for more than the nodes answer in time: a request was refused, or a lease was lost, while
-            /// it waited to be sent. Reported once, until nothing waits any more.
+            /// This process makes requests faster than the nodes can answer: a request was refused, or a lease was
+            /// lost, while its command was waiting to be sent. Reported once until the backlog is empty.
             public static let overloaded = Kind(rawValue: "overloaded")
             /// The node's user may not publish or subscribe to the channels `redlock:*`. So this node does not wake
-            /// waiting callers at a release. Reported once for each node.
+            /// waiting callers on release. Reported once for each node.
             public static let notificationsDenied = Kind(rawValue: "notificationsDenied")
-            /// The library has a defect: its timer fires again and again and changes nothing. ``Event/reason`` says
-            /// which part is due. Locking goes on, but timers are up to 10 ms late from then on. Please report it.
+            /// An internal error: the library's timer fires repeatedly without making progress. ``Event/reason`` names
+            /// the component. Locking continues, but timers are up to 10 ms late from then on. Please report this bug.
             /// Reported once for each ``Redlock``.
             public static let noProgress = Kind(rawValue: "noProgress")
         }
@@ -120,7 +123,8 @@ extension Redlock {
         public var lease: String?
         /// The name of the run, in events about a job.
         public var run: String?
-        /// The position in the queue, from 1: the next one. Another process counts with its first request. Only in ``Kind/queued``.
+        /// The position in the queue, where 1 is next. Only the first request of each other process is counted. Only in
+        /// ``Kind/queued``.
         public var position: Int?
         /// The time since the request, in ``Kind/acquired``, ``Kind/retry`` and ``Kind/refused``.
         public var waited: Duration?
@@ -138,25 +142,25 @@ extension Redlock {
         public var fencingToken: Int64?
         /// The token that is offered to the nodes, in ``Kind/fencingTokenRaised``.
         public var proposedFencingToken: Int64?
-        /// The rest of the lease's validity, in ``Kind/acquired``, ``Kind/renewed``, ``Kind/renewalFailed`` and ``Kind/lost``. Zero or more.
+        /// The lease's remaining validity, in ``Kind/acquired``, ``Kind/renewed``, ``Kind/renewalFailed`` and ``Kind/lost``. Zero or more.
         public var expiresIn: Duration?
-        /// The time until the next try, in ``Kind/retry``, ``Kind/nodeDisconnected`` and ``Kind/runDelayed``. Zero or more.
+        /// The time until the next attempt, in ``Kind/retry``, ``Kind/nodeDisconnected`` and ``Kind/runDelayed``. Zero or more.
         public var retryIn: Duration?
-        /// The rest of the node's quarantine, in ``Kind/nodeQuarantined``. Zero or more.
+        /// The node's remaining quarantine time, in ``Kind/nodeQuarantined``. Zero or more.
         public var quarantineEndsIn: Duration?
-        /// How long this process did not run, at least, if that explains the event; nil in all other events. 50 ms or
-        /// more.
+        /// A lower bound on how long this process was paused, if a pause explains the event; otherwise nil. At least
+        /// 50 ms.
         ///
         /// The process was stopped, starved or suspended. After a pause, ``votes`` has only the answers to commands that were
         /// sent after it. The other votes are `pending`.
         public var pause: Duration?
-        /// The reason in words, for people. Its wording may change, so programs read ``code`` and ``votes``.
+        /// A human-readable reason. The wording may change, so programs should use ``code`` and ``votes``.
         public var reason: String?
         /// The code of the error, in ``Kind/retry``, ``Kind/refused``, ``Kind/renewalFailed``, ``Kind/lost`` and some events of runs; nil in all other
-        /// events. It tells ordinary contention (`heldByAnother`) from an outage (`unavailable`).
+        /// events. It distinguishes ordinary contention (`heldByAnother`) from an outage (`unavailable`).
         public var code: RedlockError.Code?
 
-        /// Creates an event with only a kind, for tests of code that reads events. Set the other properties as the kind has them.
+        /// Creates an event with only a kind, for tests of code that reads events. Set the other properties as needed.
         public init(kind: Kind) {
             self.kind = kind
         }

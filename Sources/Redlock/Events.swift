@@ -15,7 +15,8 @@ extension Redlock {
         public func makeAsyncIterator() -> AsyncStream<Event>.Iterator { stream.makeAsyncIterator() }
     }
 
-    /// Returns the events from now on. If it is called before the first request for a lock, it also has the first 256 since the start.
+    /// Returns a stream of future events. If called before the first lock request, the stream also includes the first
+    /// 256 events since the client was created.
     ///
     /// ```swift
     /// for await event in redlock.events() where event.severity >= .info { print(event) }

@@ -1,11 +1,12 @@
 internal import RedlockCore
 
 extension Redlock {
-    /// The state of a client: whether it can acquire locks now, and what it has to do. For gauges and alerts.
+    /// The state of a client: whether it can acquire locks now, and its current load. For gauges and alerts.
     public struct Health: Hashable, Sendable {
         /// How many nodes are in the list, or in both lists together.
         public let nodes: Int
-        /// How many nodes vote now: they are connected, are confirmed as the primary, accept writes, answer within 3 s, and have at most 3 s of a quarantine left.
+        /// The number of nodes that can vote: they are connected, are confirmed as the primary, accept writes, answer
+        /// within 3 s, and have at most 3 s of quarantine left.
         public let voting: Int
         /// How many votes a lock needs: more than half of the nodes.
         public let quorum: Int
@@ -17,13 +18,14 @@ extension Redlock {
         public let leases: Int
         /// How many callers wait for a lock. A call of `lead` also counts while it pauses between two terms.
         public let waiting: Int
-        /// How many releases are kept to be sent again, because a node was away or has refused them.
+        /// The number of releases waiting to be retried, because a node was unreachable or rejected them.
         public let owedReleases: Int
     }
 
     /// The state of this client now.
     ///
-    /// It sends each connected node a write that changes nothing. So it takes one round trip, and at most 3 s by default.
+    /// Reading this property sends a no-op write to each connected node. That takes one round trip, and at most 3 s by
+    /// default.
     ///
     /// With ``Configuration/partitions``, the votes are those of the worst partition, and the first call connects all of them.
     public var health: Health {

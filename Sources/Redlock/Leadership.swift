@@ -2,13 +2,13 @@ internal import RedlockCore
 internal import RedlockPlatform
 
 extension Redlock {
-    /// The time in which this process leads: from the moment at which it got the lock until it loses or releases it.
+    /// A period of leadership, from when this process acquires the lock until it loses or releases the lock.
     public struct Term: Sendable {
         /// The lease. It is renewed while the body runs.
         public let lease: FencedLease
-        /// The fencing token of the lease. Send it with what the leader does, so that others can refuse an earlier leader that was paused.
+        /// The fencing token of the lease. Send it with each write, so that receivers can reject a former leader that was paused.
         public var fencingToken: Int64 { lease.fencingToken }
-        /// Counts the terms of this call of ``Redlock/lead(_:ttl:pause:isolation:_:)``, from 1.
+        /// The number of the term within this call of ``Redlock/lead(_:ttl:pause:isolation:_:)``, from 1.
         public let number: Int
     }
 }
@@ -23,7 +23,7 @@ extension Redlock {
     /// ```swift
     /// try await redlock.withWaitsEnding(when: gracefulShutdown) {
     ///     try await redlock.lead("scheduler") { term in
-    ///         // Whoever receives a plan refuses one with a lower token than it has seen.
+    ///         // The receiver rejects a plan whose token is lower than the highest it has seen.
     ///         while !Task.isCancelled { try await plan(term.fencingToken) }
     ///     }
     /// }
@@ -35,10 +35,10 @@ extension Redlock {
     /// The signal of ``withWaitsEnding(when:isolation:_:)`` ends a term in the same way.
     ///
     /// - Parameters:
-    ///   - resource: What the leader does, as the name of a lock.
-    ///   - ttl: How long nobody leads after the leader's machine dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
-    ///   - pause: How long this process stands back after each of its terms, so that another can lead. Zero to 366 days;
-    ///     default 1 s. A random time of up to half of it is added.
+    ///   - resource: The name of the leader lock.
+    ///   - ttl: How long there is no leader after the leader's machine dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
+    ///   - pause: How long this process waits after each of its terms, so that another can lead. Zero to 366 days;
+    ///     default 1 s. Up to 50% of jitter is added.
     ///   - isolation: The caller's actor. Keep the default.
     ///   - body: What the leader does. It must respond to cancellation.
     /// - Throws: The error that `body` threw, unless the term was lost; `CancellationError` if the task was cancelled; or

@@ -5,10 +5,10 @@ internal import RedlockPlatform
 extension Redlock {
     /// A lock that is held until it is released or its validity ends.
     ///
-    /// If the last reference goes away without ``release()``, the lease is no longer renewed. Its lock then lasts for its TTL or a longer minimum hold,
-    /// and the event ``Redlock/Event/Kind/dropped`` says so.
+    /// If a lease is deallocated without ``release()``, renewal stops and the event ``Redlock/Event/Kind/dropped`` is
+    /// reported. The lock then lasts for its TTL or a longer minimum hold.
     public class Lease: @unchecked Sendable {
-        /// What is locked.
+        /// The locked resource.
         public let resource: Resource
 
         /// The number of the permit, counted from zero; nil for a lock without permits. No other holder has the same number.
@@ -35,7 +35,7 @@ extension Redlock {
             self.ttl = ttl
         }
 
-        /// Names the lease in events (``Redlock/Event/lease``) and in `redlock status`: the first 12 digits of its owner ID.
+        /// Identifies the lease in events (``Redlock/Event/lease``) and in `redlock status`: the first 12 digits of its owner ID.
         public var id: String { Self.id(of: state.ownerID) }
 
         package static let idDigits = 12
@@ -62,12 +62,13 @@ extension Redlock {
 // MARK: - Validity
 
 extension Redlock.Lease {
-    /// The end of validity. Until then, no other client that follows the rules holds the lock. Extensions move it.
+    /// When the lease expires. Until then, no other client that follows the protocol holds the lock. Each renewal
+    /// updates this time.
     public var validUntil: ContinuousClock.Instant {
         driver.clock.time(of: state.validUntil)
     }
 
-    /// The rest of the validity. It is zero whenever ``isValid`` is false.
+    /// The remaining validity; zero whenever ``isValid`` is false.
     public var remaining: Duration {
         let now = driver.clock.now()
         return Duration(
@@ -76,21 +77,21 @@ extension Redlock.Lease {
             })
     }
 
-    /// Whether the lease is valid now: it is not over, not released, and its holder has not been told to stop (``loss``).
+    /// Whether the lease is valid now: it has not expired or been released, and its holder has not been told to stop (``loss``).
     ///
     /// If the wall clock of this machine gains on its boot clock by more than the remaining validity, the machine may
     /// have been stopped, as a virtual machine can be. The lease is then extended at once. It is not valid again
     /// until a quorum of nodes has extended it.
     ///
-    /// The answer is correct when it is given. Your next step takes time, and a process can be stopped at any point
-    /// for any length of time. So compare ``remaining`` with the time that your next step takes, and let the resource
-    /// check if it can.
+    /// The result can become stale immediately, because a process can be paused at any point for any length of time.
+    /// Compare ``remaining`` with the time that your next step takes, and have the protected resource check a fencing
+    /// token if it can.
     public var isValid: Bool {
         let now = driver.clock.now()
         return state.withLock { now < $0.validUntil && $0.loss == nil && !$0.releaseBegun && !$0.needsCheck }
     }
 
-    /// Why the holder must stop: an error with the code `lost`, `shutDown` or `timeLimitExceeded`; nil if it may go on.
+    /// Why the holder must stop: an error with the code `lost`, `shutDown` or `timeLimitExceeded`; nil if it may continue.
     public var loss: RedlockError? {
         state.withLock { $0.loss }
     }
@@ -128,9 +129,8 @@ extension Redlock.Lease {
     /// Waits until the lease is lost, and returns the reason. Returns nil if the lease is released, or the waiting
     /// task is cancelled, before that.
     ///
-    /// A loss is reported before the end of validity, ``Redlock/Configuration/lossMargin`` ahead, unless this process
-    /// did not run in time. After a reported loss, the lease cannot be
-    /// extended.
+    /// A loss is reported ``Redlock/Configuration/lossMargin`` before the lease expires, unless this process was
+    /// paused. After a reported loss, the lease cannot be extended.
     @discardableResult
     public func waitForLoss() async -> RedlockError? {
         let answering = Answering<RedlockError?>()
@@ -170,9 +170,9 @@ extension Redlock.Lease {
     /// lease is never held for longer than ``Redlock/Configuration/maximumHold``.
     ///
     /// - Parameter ttl: 10 ms to 24 hours; nil for the TTL that the lease was acquired with.
-    /// - Returns: The new end of validity.
+    /// - Returns: The new expiry time.
     /// - Throws: ``RedlockError`` with the code `notExtended` if no quorum extended the lease, by default within 3 s (it stays valid until
-    ///   its previous end), `expired` if that end had passed, `lost` or `released` if the lease is over, or
+    ///   its previous expiry), `expired` if it had already expired, `lost` or `released` if it has ended, or
     ///   `invalidArgument` for the TTL.
     @discardableResult
     public func extend(ttl: Duration? = nil) async throws(RedlockError) -> ContinuousClock.Instant {
@@ -189,10 +189,11 @@ extension Redlock.Lease {
     }
 
     /// Releases the lock on all nodes. Returns when a quorum confirmed the release, when too many nodes have failed, or after
-    /// 3 s by default. A release that has failed is repeated in the background; see ``Redlock/Event/Kind/releaseFailed``.
-    /// The call never throws, even if the lease is over or was released before. Cancellation does not stop it.
+    /// 3 s by default. A failed release is retried in the background; see ``Redlock/Event/Kind/releaseFailed``.
+    /// The call never throws, even if the lease has expired or was already released. Cancellation does not stop it.
     ///
-    /// If the release has to leave the rest of a minimum hold, it is repeated until a quorum has that, for one TTL at most.
+    /// If part of a minimum hold remains, the release is retried until a quorum has stored the remaining time, for at
+    /// most one TTL.
     ///
     /// - Returns: Whether the lock was held until now, and its holder was not told to stop. If not, another client may have had it; see ``loss``.
     @discardableResult

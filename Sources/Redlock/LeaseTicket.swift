@@ -2,15 +2,15 @@ internal import RedlockCore
 internal import RedlockPlatform
 
 extension Redlock {
-    /// A lease on its way from one process to another; see ``Lease/detach()`` and ``Redlock/adopt(_:autoRenew:)``.
+    /// A serialized lease that can be passed to another process; see ``Lease/detach()`` and ``Redlock/adopt(_:autoRenew:)``.
     ///
-    /// It is one word of text: `redlock1.OWNER.TTL.FENCING.RESOURCE.PREFIX.NODES`. The TTL is in milliseconds; the resource, the key
+    /// A ticket is a string without spaces: `redlock1.OWNER.TTL.FENCING.RESOURCE.PREFIX.NODES`. The TTL is in milliseconds; the resource, the key
     /// prefix and a digest of each node's address are in hexadecimal digits.
     ///
-    /// **Whoever has it, and may write to the nodes, can end the lease.** Give it to one process only: two that adopt it both hold the
-    /// lock.
+    /// **Anyone with the ticket and write access to the nodes can end the lease.** Give it to only one process: if two
+    /// processes adopt it, both hold the lock.
     public struct LeaseTicket: Hashable, Sendable {
-        /// What is locked.
+        /// The locked resource.
         public let resource: Resource
         /// How long the lease lasts after it was detached, and again after it is adopted.
         public let ttl: Duration
@@ -35,7 +35,7 @@ extension Redlock {
 extension Redlock.LeaseTicket: LosslessStringConvertible {
     private static let mark = "redlock1"
 
-    /// The ticket as one word.
+    /// The ticket as a string without spaces.
     public var description: String {
         let milliseconds = Int64(ttl / .milliseconds(1))
         let lease = [
@@ -45,7 +45,7 @@ extension Redlock.LeaseTicket: LosslessStringConvertible {
         return ([Self.mark] + lease + [Self.digits(origin.keyPrefix), origin.nodesText]).joined(separator: ".")
     }
 
-    /// Reads a ticket; nil if the text is none.
+    /// Parses a ticket; returns nil if the text is not a valid ticket.
     public init?(_ description: String) {
         let parts = description.split(separator: ".", omittingEmptySubsequences: false)
         guard parts.count == 7, parts[0] == Self.mark, let ownerID = OwnerID([UInt8](parts[1].utf8)),
@@ -87,17 +87,17 @@ extension Redlock.LeaseTicket: LosslessStringConvertible {
 }
 
 extension Redlock.LeaseTicket: Codable {
-    /// Writes the ticket as one word.
+    /// Encodes the ticket as a string.
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         try container.encode(description)
     }
 
-    /// Reads a ticket that was written as one word.
+    /// Decodes a ticket from a string.
     public init(from decoder: any Decoder) throws {
         let container = try decoder.singleValueContainer()
         guard let ticket = LeaseTicket(try container.decode(String.self)) else {
-            throw DecodingError.dataCorruptedError(in: container, debugDescription: "not a ticket of a lease")
+            throw DecodingError.dataCorruptedError(in: container, debugDescription: "invalid lease ticket")
         }
         self = ticket
     }
@@ -106,10 +106,10 @@ extension Redlock.LeaseTicket: Codable {
 // MARK: - Handing on
 
 extension Redlock.Lease {
-    /// Ends the lease here and leaves the lock held, for another process to adopt.
+    /// Ends the lease in this process and leaves the lock held, for another process to adopt.
     ///
-    /// It extends the lease first, so that a whole TTL is left. Nobody extends it after that: if no process adopts the ticket within
-    /// the TTL, the lock is free. This lease is then like a released one.
+    /// The lease is extended first, so that a full TTL remains, and is not renewed after that. If no process adopts the
+    /// ticket within the TTL, the lock expires. After this call, the lease behaves as if it had been released.
     ///
     /// - Throws: ``RedlockError`` with the code `notExtended`, `expired`, `lost` or `released` if the lease could not be extended, or
     ///   with `invalidArgument` if it is not an exclusive lock of one resource, or has a minimum hold.
@@ -134,18 +134,17 @@ extension Redlock.Lease {
 }
 
 extension Redlock {
-    /// Makes a lease of a ticket: extends its keys, and returns once a quorum has done so.
+    /// Converts a ticket into a lease: extends its keys, and returns once a quorum has done so.
     ///
-    /// It waits for nothing but the nodes, at most for two commands (see ``Configuration/nodeTimeout``). If it fails, it releases
-    /// nothing: nodes that answered have extended their keys, and the ticket may be
-    /// tried again until its TTL is over. The ticket's keys are on the nodes of the ``Redlock`` that made it, with its key prefix: use
-    /// the same here.
+    /// The call waits only for the nodes, for at most two commands (see ``Configuration/nodeTimeout``). A failure
+    /// releases nothing: nodes that responded have extended their keys, and you can retry until the ticket's TTL
+    /// expires. Use the same nodes and key prefix as the ``Redlock`` that created the ticket.
     ///
     /// - Parameters:
     ///   - ticket: What ``Lease/detach()`` returned.
     ///   - autoRenew: Whether the lease is renewed until it is released.
-    /// - Throws: ``RedlockError`` with the code `lost` if the lease is over, with `unavailable` if too few nodes answered, or with
-    ///   `expired` or `shutDown`; with `invalidArgument` if the ticket has another key prefix, or needs a larger quorum.
+    /// - Throws: ``RedlockError`` with the code `lost` if the lease has ended, with `unavailable` if too few nodes answered, or with
+    ///   `expired` or `shutDown`; with `invalidArgument` if the ticket has a different key prefix, or needs a larger quorum.
     public func adopt(_ ticket: LeaseTicket, autoRenew: Bool = true) async throws(RedlockError) -> Lease {
         let key = try configuration.key(of: ticket.resource)
         try checkOrigin(of: ticket)
@@ -181,8 +180,8 @@ extension Redlock {
 
     /// Releases the lock of a ticket: deletes its key on each node where the key still has the ticket's owner ID.
     ///
-    /// It never extends the lock, and nodes in quarantine count. It uses the ticket's key prefix. It takes the time of
-    /// two commands at most (see ``Configuration/nodeTimeout``), and can be repeated.
+    /// The call never extends the lock, and quarantined nodes count towards the quorum. It uses the ticket's key
+    /// prefix, waits for at most two commands (see ``Configuration/nodeTimeout``), and is safe to retry.
     ///
     /// - Returns: False if the lock had expired, or was lost or released before: another client may have had it meanwhile.
     /// - Throws: ``RedlockError`` with the code `unavailable` if no quorum of the ticket's nodes confirmed that the key is gone.
@@ -230,13 +229,13 @@ extension Redlock {
         guard origin.keyPrefix == configuration.keyPrefixBytes else {
             throw RedlockError(
                 .invalidArgument,
-                "the ticket was made with the key prefix '\(origin.keyPrefix.printable)'; use the same",
+                "the ticket was made with the key prefix '\(origin.keyPrefix.printable)'; use the same prefix",
                 resource: ticket.resource)
         }
         guard quorum >= origin.quorum || origin.sharesList(with: self) else {
             throw RedlockError(
                 .invalidArgument,
-                "the ticket needs a quorum of \(origin.quorum) nodes, and these have one of \(quorum); use the same nodes",
+                "the ticket needs a quorum of \(origin.quorum) nodes, but this client's quorum is \(quorum); use the same nodes",
                 resource: ticket.resource)
         }
     }

@@ -1,7 +1,7 @@
 internal import RedlockCore
 
 extension Redlock {
-    /// What a lock excludes, and what its release leaves on the nodes.
+    /// The kind of lock: exclusive, fenced, shared, or a semaphore permit.
     ///
     /// ```swift
     /// let reader = try await redlock.acquire("catalogue", .shared, waitingUpTo: .seconds(5))
@@ -10,8 +10,8 @@ extension Redlock {
     ///
     /// An exclusive lock can have several names: see ``Resource``.
     ///
-    /// Shared locks, permits and several names need a quorum of Redis or Valkey nodes. Without it, and for a number out of
-    /// its range, a request fails at once with the code `invalidArgument`.
+    /// Shared locks, permits and locks on several resources need a quorum of Redis or Valkey nodes. Without such a
+    /// quorum, or if an argument is out of range, a request fails immediately with the code `invalidArgument`.
     public struct LockKind<Held: Lease>: Hashable, Sendable {
         private let form: LockForm
         /// Whether the lease gets a fencing token.
@@ -30,31 +30,32 @@ private enum LockForm: Hashable {
 extension Redlock.LockKind where Held == Redlock.FencedLease {
     /// An exclusive lock whose lease has a ``FencedLease/fencingToken``.
     ///
-    /// It usually costs no round trip. Each node keeps a fencing counter without an expiry, under the key `{NAME}:fencing`, without the braces if the name contains `}`. A client
-    /// that asks for no token still excludes and is excluded.
+    /// The token usually costs no extra round trip. Each node keeps a fencing counter that never expires under the key
+    /// `{NAME}:fencing` (without the braces if the name contains `}`). Fenced and unfenced locks on the same resource
+    /// exclude each other.
     public static var fenced: Self { Self(form: .exclusive) }
 }
 
 extension Redlock.LockKind where Held == Redlock.Lease {
-    /// One holder, and nobody beside it. It is the lock of other Redlock clients too.
+    /// A lock with a single holder. Compatible with other Redlock clients.
     public static var exclusive: Self { Self(form: .exclusive) }
 
-    /// Any number of readers, and no exclusive holder beside them.
+    /// A read lock: readers can hold it together, but not at the same time as an exclusive holder.
     ///
-    /// Readers and writers take turns in the order in which they came. A resource can have 100,000 readers. There is no upgrade: a
+    /// Readers and writers are served in arrival order. A resource can have 100,000 readers. There is no upgrade: a
     /// reader must release before it asks for the exclusive lock. A reader has no fencing token.
     public static var shared: Self { Self(form: .shared) }
 
-    /// One of a number of permits. There are never more holders than permits, and ``Lease/permit`` is the number of the permit.
+    /// One permit of a semaphore. There are never more holders than permits, and ``Lease/permit`` is the number of the permit.
     /// A permit has no fencing token. A request that loses the race for ten permits in a row treats the semaphore as full.
     ///
-    /// - Parameter count: 1 to 256. Clients may name different numbers, as in a rolling deploy. The holders then never exceed
-    ///   the largest.
+    /// - Parameter count: 1 to 256. Clients may use different counts, as in a rolling deploy. The number of holders then never exceeds
+    ///   the largest count.
     public static func permit(of count: Int) -> Self { Self(form: .permit(of: count)) }
 
     /// An exclusive lock that keeps other clients out for a minimum time, even if it is released earlier.
     ///
-    /// The release leaves the rest of the time on the nodes instead of deleting the keys. So a job that several machines
+    /// An early release lets the keys expire after the remaining time instead of deleting them. So a job that several machines
     /// start at about the same time runs once, even if it takes a second and a clock is minutes late:
     ///
     /// ```swift
@@ -66,10 +67,10 @@ extension Redlock.LockKind where Held == Redlock.Lease {
     /// The minimum applies once the caller has the lease, even if its work fails. Choose it shorter than the job's period: with
     /// the same length, the next run finds the lock still held.
     ///
-    /// If this process dies, the lock expires with its TTL. Nodes that are restarted without their data forget the rest of
-    /// the time.
+    /// If this process dies, the lock expires after its TTL. A node that restarts without its data loses the remaining
+    /// hold.
     ///
-    /// - Parameter minimum: For how long nobody else gets the lock, from its acquisition: zero to 366 days.
+    /// - Parameter minimum: The minimum hold time, measured from acquisition: zero to 366 days.
     public static func exclusive(holdingAtLeast minimum: Duration) -> Self {
         Self(form: .minimumHold(minimum))
     }

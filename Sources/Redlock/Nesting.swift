@@ -45,13 +45,13 @@ extension Redlock.Lease {
         guard kind.isCovered(by: mode), let lease = self as? Held else {
             throw RedlockError(
                 .alreadyHeld,
-                "this task holds it as \(mode.name), and has to release that before it can have this kind of lock",
+                "this task holds it as \(mode.name); release it before acquiring a different kind of lock",
                 resource: resource)
         }
         guard resource.includes(wanted) else {
             throw RedlockError(
                 .alreadyHeld,
-                "this task holds only '\(resource)' of it, and has to release that before it can have all",
+                "this task holds only '\(resource)'; release that lock before acquiring all the resources together",
                 resource: wanted)
         }
         return lease

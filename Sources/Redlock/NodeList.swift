@@ -11,7 +11,7 @@ extension Redlock {
         /// The URLs of the list that is being replaced; nil if there is only one list.
         public let oldURLs: [String]?
 
-        /// Creates a list. The client that gets it checks the URLs.
+        /// Creates a list. The URLs are validated when a client is created.
         ///
         /// Each list needs at least one node, and both together may have 15. A node that is in both needs the same URL in both.
         public init(_ urls: [String], replacing oldURLs: [String]? = nil) {
@@ -27,11 +27,11 @@ extension Redlock {
     /// empty entry is an error, whether it is between two commas, before the first comma or after the last: a missing
     /// node would silently change the quorum. The client checks the entries themselves.
     ///
-    /// Hosts that follow the URL of a cluster or of Sentinels after commas are more members: `redis+cluster://a,b,c`,
+    /// Hosts that follow the URL of a cluster or of Sentinels after commas are additional members: `redis+cluster://a,b,c`,
     /// `redis+sentinel://a,b,c/main` and `etcd://a,b,c` are one node each.
     ///
-    /// While the list of nodes changes, `|` stands between the old list and the new one: `a,b,c | a,b,d`. So
-    /// operators can change the list of a service that reads it this way, without a change of its code.
+    /// During a node replacement, `|` separates the old list from the new one: `a,b,c | a,b,d`. Operators can therefore
+    /// replace a service's nodes without changing its code.
     ///
     /// ```swift
     /// let nodes = try Redlock.nodes(inList: environment["REDLOCK_NODES"] ?? "", named: "REDLOCK_NODES")
@@ -66,7 +66,7 @@ extension Redlock {
         guard starts.count <= 2 else {
             throw RedlockError(
                 .invalidArgument,
-                "\(name) has \(starts.count) lists; '|' stands between two lists, the old and the new one")
+                "\(name) has \(starts.count) lists; expected at most two, as in 'OLD | NEW'")
         }
         guard starts.count == 2 else { return NodeList(nodes) }
         return NodeList(Array(nodes[starts[1]...]), replacing: Array(nodes[..<starts[1]]))
@@ -87,8 +87,7 @@ private enum NodeListSyntax {
             guard !entries.isEmpty || parts.count == 1 else {
                 throw RedlockError(
                     .invalidArgument,
-                    "entry \(nodes.count + 1) of \(name) is empty; write one comma between two nodes, and none before "
-                        + "the first or after the last")
+                    "entry \(nodes.count + 1) of \(name) is empty; remove the extra comma or add the missing node")
             }
             var texts = entries.map { String(Substring($0)) }
             if nodes.count > first, let text = texts.first, isMember(text, of: nodes[nodes.count - 1]) {

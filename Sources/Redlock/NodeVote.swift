@@ -25,16 +25,16 @@ extension Redlock {
             public static let heldByAnother = Kind(rawValue: "heldByAnother")
             /// The node does not have the key, or no longer has it.
             public static let missing = Kind(rawValue: "missing")
-            /// The node was asked, but had not answered when the other votes decided, so nobody waited for it. If a lease
-            /// is lost later, its error has the answers that came since then. If this process did not run for a while,
-            /// `pending` means that the node has not answered a command that was sent after the pause.
+            /// The node had not responded when the other votes decided the outcome. If the lease is lost later, that
+            /// error includes the replies received since. After a process pause, `pending` means that the node has not
+            /// answered any command sent after the pause.
             public static let pending = Kind(rawValue: "pending")
             /// The node was not asked, because another task of this process holds the lock or is ahead in the queue.
             public static let notAsked = Kind(rawValue: "notAsked")
             /// The node did not answer within the node timeout.
             public static let timedOut = Kind(rawValue: "timedOut")
             /// There is no connection to the node, or the connection ended before the node answered. The detail says why.
-            /// This is also the vote of a node that gives this client no locks, such as a replica, a Sentinel, or a node
+            /// This is also the vote of a node that cannot grant locks to this client, such as a replica, a Sentinel, or a node
             /// with too many clients.
             public static let unreachable = Kind(rawValue: "unreachable")
             /// The node answered with an error.
@@ -42,8 +42,8 @@ extension Redlock {
             /// The node is in quarantine for a while, because it may have lost locks that it granted. The detail
             /// says why.
             public static let quarantined = Kind(rawValue: "quarantined")
-            /// The node is the same server as another node of the list. That other node has the server's one vote; the
-            /// detail names it. This node was not asked.
+            /// The node was not asked, because it is the same server as another node in the list. The detail names that
+            /// node.
             public static let sameServer = Kind(rawValue: "sameServer")
             /// Too many commands are already waiting for the nodes. This node was not asked.
             public static let overloaded = Kind(rawValue: "overloaded")
@@ -53,11 +53,11 @@ extension Redlock {
         public let node: String
         /// The kind of the vote.
         public let kind: Kind
-        /// More about the vote, or nil:
+        /// Details of the vote, or nil:
         ///
         /// - After a failure: the error of the server or of the system.
         /// - If this request did not get the vote itself: which task of this process is ahead.
-        /// - For a `pending` vote, if this process did not run for a while: that there was no answer since.
+        /// - For a `pending` vote, after a process pause: a note that the node has not answered since.
         public let detail: String?
         /// How much of the quarantine was left at the time of a `quarantined` vote; nil for other kinds.
         public let quarantineEndsIn: Duration?
@@ -132,7 +132,7 @@ extension Redlock.NodeVote {
 
 extension Redlock.NodeVote {
     private static func implausible(_ counter: Int64) -> String {
-        "it reports the fencing counter \(counter), which is implausibly high; "
+        "the node reports the fencing counter \(counter), which is implausibly high; "
             + "see docs/operations/maintenance.md#correcting-a-fencing-counter"
     }
 }

@@ -1,19 +1,20 @@
 package import RedlockCore
 
 extension Redlock.Configuration {
-    /// For how long a node that may have lost locks grants no new ones; see ``quarantine``.
+    /// How long a node grants no new locks after a possible data loss; see ``quarantine``.
     public enum Quarantine: Hashable, Sendable {
         /// 3 s for `withLock`, `acquire` and their variants, and 36 s for `lead`, `once` and schedules. On a server with no sign of
         /// earlier use, 3 s for all.
         ///
         /// A job with a TTL above 30 s waits for its TTL plus 6 s, and for 66 s at most. Above a TTL of 60 s, use ``fixed(_:)``.
         case automatic
-        /// This time for all calls and TTLs, on new servers too: 1 s to 25 hours.
+        /// The same duration for all calls and TTLs, on new servers too: 1 s to 25 hours.
         ///
-        /// If all clients of a lock set at least its TTL, plus 1 % and 5 s, no restart or failover can give it a second holder.
+        /// If all clients of a lock set at least its TTL plus 1% plus 5 s, no restart or failover can let two clients
+        /// hold the lock.
         case fixed(Duration)
-        /// Every node grants at once. A node that restarts without its data then grants locks that others still hold, and so does
-        /// a promoted replica. Use it if the nodes lose nothing and never fail over, and in tests.
+        /// No quarantine. A node that restarts without its data then grants locks that others still hold, and so does
+        /// a promoted replica. Use it if the nodes never lose data and never fail over, and in tests.
         case off
     }
 
@@ -29,10 +30,10 @@ extension Quarantine {
     /// The reason for the quarantine as text.
     var message: String {
         switch reason {
-        case .dataLoss(.firstUse), .dataLoss(.declaredEmpty): "it is new, or has restarted without its data"
-        case .dataLoss(.lostData): "it may have lost locks in a restart, a failover or a flush"
-        case .dataLoss(.restored): "it was marked as restored from a backup"
-        case .recovering: "it is new or has lost data recently, so a job needs the grants of all nodes"
+        case .dataLoss(.firstUse), .dataLoss(.declaredEmpty): "the server is new, or has restarted without its data"
+        case .dataLoss(.lostData): "the server may have lost locks in a restart, a failover or a flush"
+        case .dataLoss(.restored): "the server was marked as restored from a backup"
+        case .recovering: "the server is new or has lost data recently, so a job needs the grants of all nodes"
         case .clockJumped(let gain):
             "its clock jumped forward by \(gain.millisecondsRoundedUp) ms, so its locks may have expired early"
         }

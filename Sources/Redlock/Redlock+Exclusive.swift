@@ -1,13 +1,14 @@
 // The calls without a kind. Swift allows no default for a generic argument that the type of the body depends on.
 extension Redlock {
-    /// Acquires an exclusive lock, runs `body` while the lock is renewed, and releases it, also if `body` throws.
+    /// Acquires an exclusive lock, runs `body` while the lock is renewed, and releases it, even if `body` throws.
     ///
     /// ```swift
     /// try await redlock.withLock("invoice:42", waitingUpTo: .seconds(30)) { _ in try await charge() }
     /// ```
     ///
-    /// If the lock cannot be kept, `body` is cancelled before it expires, so `body` must respond to cancellation. A stall, a reconnect and a quarantine
-    /// do not count towards `wait`: on Redis by default, the answer comes at most 11 s after it. For fencing tokens, readers and semaphores, see
+    /// If the lock cannot be kept, `body` is cancelled before the lock expires, so `body` must respond to cancellation.
+    /// Stalls, reconnects and quarantines do not count towards `wait`: on Redis by default, acquiring takes at most
+    /// 11 s longer than `wait`. For fencing tokens, readers and semaphores, see
     /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///
     /// - Parameters:
@@ -19,7 +20,7 @@ extension Redlock {
     ///   - body: The work that needs the lock. Its argument is the lease.
     /// - Returns: The value that `body` returned.
     /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled before it had the lock; or ``RedlockError``.
-    ///   With the codes `lost` and `shutDown`, `body` may have run, in part or whole. It has not begun with `heldByAnother`,
+    ///   With the codes `lost` and `shutDown`, `body` may have run, partly or completely. `body` has not started if the code is `heldByAnother`,
     ///   `unavailable` (too few nodes answer), `expired` (they answered too late), `accessDenied`, `alreadyHeld` (by this task) or
     ///   `invalidArgument`, unless `body` itself threw that error for another lock.
     public func withLock<Value>(
@@ -35,7 +36,8 @@ extension Redlock {
     /// ``withLock(_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///
     /// - Returns: What `body` returned; nil if another client holds the lock.
-    /// - Throws: What `withLock` throws, except for `heldByAnother`. Unreachable nodes are an error, and not nil.
+    /// - Throws: The same errors as `withLock`, except `heldByAnother`. If too few nodes are reachable, the call throws
+    ///   instead of returning nil.
     public func withLockIfAvailable<Value>(
         _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL,
         isolation: isolated (any Actor)? = #isolation,

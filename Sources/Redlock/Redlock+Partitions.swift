@@ -21,7 +21,7 @@ extension Redlock {
         guard let tag = HashSlot.tag(of: keys[0]), keys.allSatisfy({ HashSlot.tag(of: $0) == tag }) else {
             throw RedlockError(
                 .invalidArgument,
-                "with partitions, resources that are locked together need the same hash tag, as {order:7}:items and {order:7}:total have",
+                "with partitions, resources that are locked together need the same hash tag, such as {order:7}:items and {order:7}:total",
                 resource: resource)
         }
         return driver(for: keys[0])

@@ -1,7 +1,7 @@
 internal import RedlockCore
 
 extension Redlock {
-    /// Creates a client, runs `body` with it, and shuts it down, also if `body` throws.
+    /// Creates a client, runs `body` with it, and shuts it down, even if `body` throws.
     ///
     /// ```swift
     /// try await Redlock.withClient(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"]) { redlock in
@@ -9,12 +9,12 @@ extension Redlock {
     /// }
     /// ```
     ///
-    /// `body` runs on the caller's task. Release the leases that you acquire by hand before it ends: ``shutdown()`` waits for
-    /// them.
+    /// `body` runs on the caller's task. Release manually acquired leases before `body` returns: ``shutdown()`` waits
+    /// for them.
     ///
     /// - Parameters:
     ///   - nodes: 1 to 15 URLs, as in ``init(nodes:configuration:)-([String],_)``.
-    ///   - configuration: Times and limits.
+    ///   - configuration: The client's settings.
     ///   - isolation: The caller's actor. Keep the default.
     ///   - body: The code that uses the client.
     /// - Returns: The value that `body` returned.
@@ -26,7 +26,7 @@ extension Redlock {
         try await withClient(nodes: NodeList(nodes), configuration: configuration, isolation: isolation, body)
     }
 
-    /// Runs `body` with a client of a ``NodeList``. It is otherwise like the function that takes URLs.
+    /// Runs `body` with a client created from a ``NodeList``. It is otherwise like the function that takes URLs.
     ///
     /// - Throws: The error that `body` threw, or ``RedlockError`` with the code `invalidArgument` or `system`.
     public static func withClient<Value>(
@@ -37,9 +37,9 @@ extension Redlock {
         return try await redlock.shuttingDown { try await body(redlock) }
     }
 
-    /// Waits until `signal` returns or the task is cancelled, and then shuts down. The client works without it.
+    /// Waits until `signal` returns or the task is cancelled, and then shuts down. Calling this method is optional.
     ///
-    /// With swift-service-lifecycle, conform to `Service` by a `run()` that passes `gracefulShutdown`.
+    /// With swift-service-lifecycle, conform to `Service` with a `run()` method that passes `gracefulShutdown`.
     public func run(until signal: () async throws -> Void) async {
         try? await signal()
         await shutdown()

@@ -2,10 +2,10 @@ package import RedlockCore
 package import RedlockIO
 internal import RedlockRedis
 
-/// A lock over several independent Redis (or Valkey) nodes. A client holds it when more than half of the nodes granted
-/// it.
+/// A client for distributed locks on independent Redis, Valkey, PostgreSQL, MySQL or etcd nodes. The client holds a
+/// lock when a majority of the nodes have granted it.
 ///
-/// One instance serves a process. It connects to every node once, and any number of tasks may use it.
+/// Create one instance per process. It connects to every node once, and any number of tasks may use it.
 ///
 /// ```swift
 /// let redlock = try Redlock(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"])
@@ -22,12 +22,12 @@ internal import RedlockRedis
 /// The algorithm is from the Redis documentation, "Distributed locks with Redis". The nodes must be independent of
 /// each other. A primary with its replicas, a set of Sentinels or a whole cluster is one node. With one node, it is the plain lock on a single server.
 public final class Redlock: Sendable {
-    /// The TTL of a lock unless its caller names another: 30 s. Its holder survives an outage of the nodes of about 20 s.
+    /// The default TTL of a lock: 30 s. With this TTL, a lease survives a node outage of about 20 s.
     public static let defaultTTL = Duration(Settings.defaultTTL)
 
     /// The settings that the instance was created with.
     public let configuration: Configuration
-    /// The endpoints of the nodes, in the order given; without users and passwords. A node of two lists is here once.
+    /// The endpoints of the nodes, in the order given; without users and passwords. A node that is in both lists appears once.
     public let nodes: [String]
     /// The number of votes that make a quorum: more than half of the nodes. For two lists, it is the least number of
     /// nodes that are more than half of each list.
@@ -49,17 +49,17 @@ public final class Redlock: Sendable {
 
     /// Checks the arguments and starts to connect.
     ///
-    /// An unreachable node is no error here: the instance tries to connect to it for as long as it lives.
+    /// An unreachable node is not an error here: the client keeps reconnecting in the background.
     ///
     /// - Parameters:
-    ///   - nodes: 1 to 15 URLs, each of another server: `redis://[[user]:password@]host[:port][/database]`, the
+    ///   - nodes: 1 to 15 URLs, each for a different server: `redis://[[user]:password@]host[:port][/database]`, the
     ///     same with `rediss://` if the package trait `TLS` is on (``Configuration/tls``), or
     ///     `unix://[[user]:password@]/path[?db=database]`. With the package trait `PostgreSQL`, nodes may
     ///     also be `postgres://[user[:password]@]host[:port]/database`, with the trait `MySQL` the same with `mysql://`, and
-    ///     with the trait `Etcd` `etcd://[user:password@]host[:port]`. One lock may have nodes of all stores.
+    ///     with the trait `Etcd` `etcd://[user:password@]host[:port]`. A list may mix different stores.
     ///     Sentinels are `redis+sentinel://[[user]:password@]a:26379,b:26379,c:26379/NAME[/database]`. A cluster is the
     ///     URL of any member, or `redis+cluster://a,b,c`. `valkey://` and `valkeys://` mean the same as `redis://` and `rediss://`.
-    ///   - configuration: Times and limits. A value out of its range is an error.
+    ///   - configuration: The client's settings. A value out of range is an error.
     /// - Throws: ``RedlockError`` with the code `invalidArgument`, or with `system` if the process may not open another
     ///   file descriptor.
     public convenience init(
@@ -165,25 +165,27 @@ package enum AutoRenewal {
 extension Redlock {
     /// Acquires the lock, runs `body` while the lock is renewed, and releases it.
     ///
-    /// If the lease cannot be kept, `body` is cancelled before the validity ends, ``Configuration/lossMargin`` ahead. So `body` must respond to
-    /// cancellation. The function then throws `lost`, whatever `body` returned or threw. It does so too if the release finds the lock gone.
+    /// If the lease cannot be kept, `body` is cancelled ``Configuration/lossMargin`` before the lease expires, so
+    /// `body` must respond to cancellation. The function then throws `lost`, whatever `body` returned or threw. It also
+    /// throws `lost` if the release finds that the lock is gone.
     /// ``shutdown()`` also cancels `body`. If `body` still returns under a valid lock, the function returns its value; if it throws, the function throws `shutDown`.
     ///
-    /// A stall, a reconnect and a quarantine do not count towards `wait`, and cancellation ends them. On Redis by default, the answer comes at most
-    /// 11 s after `wait`: 5 s for nodes that are away, the ``Configuration/quarantine``, and one last attempt of 3 s. Once an outage has lasted
-    /// for 10 s, calls fail at the end of `wait`. On overloaded nodes, the last attempt may first wait 2 s for capacity.
+    /// Stalls, reconnects and quarantines do not count towards `wait`; cancellation interrupts these waits. On Redis by
+    /// default, acquiring takes at most 11 s longer than `wait`: 5 s for unreachable nodes, the
+    /// ``Configuration/quarantine``, and a final attempt of 3 s. Once an outage has lasted 10 s, calls fail at the end
+    /// of `wait`. On overloaded nodes, the final attempt may first wait 2 s for capacity.
     ///
-    /// `body` runs on the caller's actor, with the caller's task-local values, priority and executor preference. If the lease is over before
+    /// `body` runs on the caller's actor, with the caller's task-local values, priority and executor preference. If the lease expires before
     /// `body` can start, because this process was paused, the function waits for the lock again until the same deadline.
     ///
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
-    ///   - kind: What the lock excludes, and whether it has a fencing token.
+    ///   - kind: The kind of lock, such as `.fenced` or `.shared`.
     ///   - ttl: How long the lock outlives a client that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. Zero does not wait
-    ///     for a holder, and neither does a negative time. Split votes are repeated even after this time, at most ten times and for 5 s.
+    ///     for a holder, and neither does a negative time. Split votes are retried even after this time, at most ten times and for 5 s.
     ///   - reentrant: What happens if the calling task is in the body of another call for this lock. If true, `body` runs at once under
-    ///     that lease, which must give all that `kind` asks for; a minimum hold is refused. If false, the default, the function throws `alreadyHeld`.
+    ///     that lease, which must satisfy `kind`; a minimum hold is refused. If false, the default, the function throws `alreadyHeld`.
     ///     Other tasks wait for the lock, even if they were started in that body.
     ///   - isolation: The caller's actor. Keep the default.
     ///   - body: The work that needs the lock. Its argument is the lease.
@@ -213,7 +215,8 @@ extension Redlock {
     /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///
     /// - Returns: What `body` returned; nil if another client holds the lock.
-    /// - Throws: What `withLock` throws, except for `heldByAnother`. Unreachable nodes are an error, and not nil.
+    /// - Throws: The same errors as `withLock`, except `heldByAnother`. If too few nodes are reachable, the call throws
+    ///   instead of returning nil.
     public func withLockIfAvailable<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration = Redlock.defaultTTL,
         isolation: isolated (any Actor)? = #isolation, _ body: (Held) async throws -> Value
@@ -235,7 +238,7 @@ extension Redlock {
     ///
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
-    ///   - kind: What the lock excludes, and whether it has a fencing token. Default: every other holder, and no token.
+    ///   - kind: The kind of lock. Default: exclusive, without a fencing token.
     ///   - ttl: How long the lock lasts unless it is renewed: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
     ///   - wait: As in ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///   - autoRenew: Whether the lease is renewed after a third of its TTL, and at least every 5 s. Default true. Otherwise call ``Lease/extend(ttl:)``.
@@ -260,7 +263,8 @@ extension Redlock {
     /// Acquires the lock if no other client holds it. It does not wait, and is otherwise like ``acquire(_:_:ttl:waitingUpTo:autoRenew:)``.
     ///
     /// - Returns: Nil if another client holds the lock.
-    /// - Throws: What `acquire` throws, except for `heldByAnother`. Unreachable nodes are an error, and not nil.
+    /// - Throws: The same errors as `acquire`, except `heldByAnother`. If too few nodes are reachable, the call throws
+    ///   instead of returning nil.
     public func tryAcquire<Held>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held> = .exclusive, ttl: Duration = Redlock.defaultTTL,
         autoRenew: Bool = true
@@ -309,7 +313,7 @@ extension Redlock {
         guard driver.clock.now() >= deadline else { return }
         let reason = loss.map { ": \($0.message)" } ?? ""
         throw RedlockError(
-            .expired, "the lease ended before its holder could begin\(reason)", resource: lease.resource,
+            .expired, "the lease ended before the work could start\(reason)", resource: lease.resource,
             votes: loss?.votes ?? [])
     }
 
@@ -340,24 +344,24 @@ extension Redlock {
         guard HeldLeases.lease(of: resource, by: self) == nil else {
             throw RedlockError(
                 .alreadyHeld,
-                "this task holds it already: use the lease that the body got, or call `withLock` with `reentrant: true`",
+                "this task already holds the lock; use the existing lease, or call `withLock` with `reentrant: true`",
                 resource: resource)
         }
         return details
     }
 
-    /// Shuts down: waiting callers are refused, holders are told to stop, and the connections are closed. It sends no event `lost`.
+    /// Shuts down: waiting callers are refused, holders are told to stop, and the connections are closed. No `lost` event is reported.
     ///
     /// The bodies of locks, jobs and leaders are cancelled, and their locks are renewed until they have stopped, however long that takes.
     /// If the body of `withLock` still returns under a valid lock, the call returns its value. The other calls throw `shutDown`.
     /// A lease from ``acquire(_:_:ttl:waitingUpTo:autoRenew:)`` is not renewed any more: release it,
     /// or the function waits until it expires.
     ///
-    /// The function returns when all leases have ended, and the nodes have confirmed the releases or 3 s have passed. A release that
-    /// must be sent again can add 5 s (on SQL servers 13 s). The success of a run, or a minimum hold, that the nodes do not confirm can add
-    /// one TTL. Called by a body, it only begins the shutdown.
+    /// The function returns when all leases have ended, and the nodes have confirmed the releases or 3 s have passed.
+    /// Retrying a release can add 5 s (13 s on SQL servers). Retrying to store a run's success or a minimum hold can
+    /// add one TTL. When called from a body, the function starts the shutdown without waiting for it.
     ///
-    /// If nobody calls it, the same happens in the background when the instance and its leases no longer exist.
+    /// If you never call this function, the client shuts down in the background once it and its leases are deallocated.
     public func shutdown() async {
         for driver in drivers { driver.post(.shutdown(nil)) }
         guard !HeldLeases.ofThisTask.contains(where: { $0.redlock === self }) else { return }

@@ -1,4 +1,4 @@
-/// An error that says why there is no lock, or why a lock was lost. It has the vote of each node.
+/// An error that explains why a lock could not be acquired or was lost, including each node's vote.
 ///
 /// Catch one kind by its name: `catch RedlockError.heldByAnother`. The text of an error contains no owner IDs and no passwords.
 public struct RedlockError: Error, Hashable, Sendable {
@@ -14,37 +14,36 @@ public struct RedlockError: Error, Hashable, Sendable {
             self.rawValue = rawValue
         }
 
-        /// The resource was held until the wait was over, by another process or by this one. If it was this process,
-        /// the message says so.
+        /// The lock was still held when the wait timed out. If the holder is this process, the message says so.
         public static let heldByAnother = Code(rawValue: "heldByAnother")
         /// The calling task holds the lock already: it runs in the body of ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``
-        /// for the same resource. It would wait for itself.
+        /// for the same resource. Waiting would deadlock.
         public static let alreadyHeld = Code(rawValue: "alreadyHeld")
-        /// Until the wait was over, fewer nodes than a quorum could be asked.
+        /// No quorum of nodes was available before the wait timed out.
         public static let unavailable = Code(rawValue: "unavailable")
-        /// Too many nodes reject this client's user, password, permissions, database or TLS settings. It ends any wait: at once, or
+        /// Too many nodes reject this client's user, password, permissions, database or TLS settings. A waiting call fails immediately, or
         /// after 30 s if the settings have worked before. If the password can change while the client runs, calls wait instead.
         public static let accessDenied = Code(rawValue: "accessDenied")
-        /// The validity was over before the lock was acquired or extended.
+        /// The lease expired before the acquisition or extension completed.
         public static let expired = Code(rawValue: "expired")
         /// A lease could not be kept: the holder must stop, or has been stopped. If it was lost because this process
-        /// did not run for a while, the message says so.
+        /// was paused, the message says so.
         public static let lost = Code(rawValue: "lost")
-        /// No quorum extended the lease. The lease stays valid until its previous end.
+        /// No quorum extended the lease. The lease stays valid until its previous expiry.
         public static let notExtended = Code(rawValue: "notExtended")
         /// The task was cancelled. Only in events: the caller gets `CancellationError`.
         package static let cancelled = Code(rawValue: "cancelled")
-        /// The work of a run is done, but fewer nodes than a quorum have confirmed its record, so it may be done again.
+        /// The run succeeded, but no quorum recorded the success, so it may run again.
         public static let notRecorded = Code(rawValue: "notRecorded")
         /// An attempt at a run took longer than ``Redlock/JobPolicy/timeLimit``.
         public static let timeLimitExceeded = Code(rawValue: "timeLimitExceeded")
-        /// A run has failed as often as ``Redlock/JobPolicy/attempts`` allows.
+        /// A run has failed as many times as ``Redlock/JobPolicy/attempts`` allows.
         public static let attemptsExhausted = Code(rawValue: "attemptsExhausted")
         /// The lease had been released.
         public static let released = Code(rawValue: "released")
         /// `shutdown()` was called.
         public static let shutDown = Code(rawValue: "shutDown")
-        /// An argument is outside its range, or the lock's name is that of a key without an expiry. The message names the argument and the rule.
+        /// An argument is invalid or out of range. The message names the argument and the rule.
         public static let invalidArgument = Code(rawValue: "invalidArgument")
         /// The operating system refused something, usually a file descriptor.
         public static let system = Code(rawValue: "system")
@@ -68,7 +67,7 @@ public struct RedlockError: Error, Hashable, Sendable {
     public var code: Code { parts.code }
     /// What happened, in a sentence.
     public var message: String { parts.message }
-    /// The resource; nil if the error concerns none.
+    /// The resource; nil if the error is not about a resource.
     public var resource: Redlock.Resource? { parts.resource }
     /// The vote of each node; empty if no node was asked.
     public var votes: [Redlock.NodeVote] { parts.votes }
@@ -86,7 +85,8 @@ public struct RedlockError: Error, Hashable, Sendable {
 }
 
 extension RedlockError: CustomStringConvertible {
-    /// One line for people: what happened to which lock, and the nodes that failed. Programs read ``code`` and ``votes``.
+    /// A human-readable line: what happened to which lock, and which nodes failed. Programs should use ``code`` and
+    /// ``votes``.
     public var description: String { parts.heading + message + votes.failuresText }
 }
 

@@ -10,7 +10,7 @@ extension Redlock {
     /// resource as a literal, `"invoice:\(id)"`, or create it from a string or from bytes. The functions that lock also take a
     /// `String` (``ResourceConvertible``).
     ///
-    /// An array literal is several resources: a lock has all of them or none. Their order does not matter.
+    /// An array literal names several resources: either all are locked or none. Their order does not matter.
     ///
     /// ```swift
     /// try await redlock.withLock(["account:\(payer)", "account:\(payee)"], waitingUpTo: .seconds(5)) { _ in
@@ -27,7 +27,7 @@ extension Redlock {
 
         private let name: Name
 
-        /// The name, byte for byte. For several resources, each name with its length before it, in two bytes.
+        /// The name, byte for byte. For several resources, each name is preceded by its two-byte length.
         public var bytes: [UInt8] {
             switch name {
             case .one(let bytes): bytes
@@ -54,7 +54,7 @@ extension Redlock {
             name = names.count == 1 ? .one(names[0]) : .several(names.sorted { $0.lexicographicallyPrecedes($1) })
         }
 
-        /// The resources that are locked together, sorted by their bytes; the resource itself if it is one.
+        /// The resources that are locked together, sorted by their bytes; a single resource returns itself.
         public var all: [Resource] { names.map { Resource(bytes: $0) } }
 
         var names: [[UInt8]] {
@@ -92,8 +92,8 @@ extension Redlock.Resource: ExpressibleByArrayLiteral {
 }
 
 extension Redlock.Resource: CustomStringConvertible {
-    /// The name for display: bytes that are not printable ASCII or UTF-8 are shown as `\xNN`. Several names have commas between
-    /// them. Of a node's URL, only the scheme is shown.
+    /// The name for display: bytes that are not printable ASCII or UTF-8 are shown as `\xNN`. Several names are
+    /// separated by commas. If a name is a node URL, only its scheme is shown.
     public var description: String {
         names.map { name in name.nodeScheme.map { "\($0)://…" } ?? name.printable }.joined(separator: ", ")
     }

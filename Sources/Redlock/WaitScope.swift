@@ -1,8 +1,9 @@
 internal import RedlockPlatform
 
 extension Redlock {
-    /// Runs `operation`, and ends its waits for locks when `signal` returns. Bodies that run at that moment finish, with all locks that
-    /// they need. Use it for a graceful shutdown, where cancellation would interrupt the work too:
+    /// Runs `operation`, and cancels its waits for locks when `signal` returns. Bodies that are already running can
+    /// finish, and can still acquire the locks they need. Use this for a graceful shutdown, where task cancellation
+    /// would also interrupt the work:
     ///
     /// ```swift
     /// try await redlock.withWaitsEnding(when: gracefulShutdown) {
@@ -14,10 +15,10 @@ extension Redlock {
     /// The body of a leader is cancelled, because it does not finish by itself.
     ///
     /// - Parameters:
-    ///   - signal: Returns or throws when the waits are to end. It is cancelled if `operation` ends first.
+    ///   - signal: Returns or throws when the waits should end. It is cancelled if `operation` ends first.
     ///   - isolation: The caller's actor. Keep the default.
     ///   - operation: The code that locks.
-    /// - Throws: Every other error of `operation`.
+    /// - Throws: Any other error that `operation` throws.
     public func withWaitsEnding(
         when signal: @escaping @Sendable () async throws -> Void, isolation: isolated (any Actor)? = #isolation,
         _ operation: () async throws -> Void

@@ -77,8 +77,8 @@ struct AdminRequests: Sendable {
     var deadline: Instant { open.reduce(.distantFuture) { min($0, $1.deadline) } }
 
     mutating func begin(_ adminRequest: AdminRequest, id: AdminRequestID, effects: inout Effects) {
-        precondition(!open.contains { $0.id == id }, "an admin request has a name of its own")
-        precondition(!adminRequest.commands.isEmpty, "an admin request without a question has no end")
+        precondition(!open.contains { $0.id == id }, "duplicate admin request ID")
+        precondition(!adminRequest.commands.isEmpty, "the admin request has no commands")
         let unanswered = AdminRequest.Answers(at: effects.now, missing: adminRequest.commands.count)
         let nodes = Array(repeating: unanswered, count: effects.nodes.all.count)
         let patience = adminRequest.outlastsPatience ? Limits.longestTTL : effects.policy.patience

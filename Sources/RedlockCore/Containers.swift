@@ -44,7 +44,7 @@ package struct Deque<Element> {
     package mutating func popFirst() -> Element? { isEmpty ? nil : removeFirst() }
 
     mutating func removeFirst() -> Element {
-        precondition(!isEmpty, "a queue without elements has no first")
+        precondition(!isEmpty, "the queue is empty")
         let element = ring[head].take()!
         head = position(1)
         count -= 1

@@ -15,5 +15,5 @@ struct Context: ~Copyable {
 
 /// A placeholder while the generator is lent out.
 private struct PlaceholderGenerator: RandomNumberGenerator {
-    mutating func next() -> UInt64 { preconditionFailure("the generator was lent") }
+    mutating func next() -> UInt64 { preconditionFailure("the placeholder generator must not be used") }
 }

@@ -147,7 +147,7 @@ struct RunTests {
             CLI.words(["run", "--node", cluster.urls[0]])
                 + ["--node", cluster.urls[1], "--node", "redis://127.1:\(port)", "r", "--", "cat"])
         let line = await program.readLine()
-        #expect(line?.contains(":\(port): it is the same server as 127.") == true, "\(line ?? "nothing")")
+        #expect(line?.contains(":\(port): same server as 127.") == true, "\(line ?? "nothing")")
         let outcome = await program.finish()
         #expect(outcome.status == .exited(0))
     }

@@ -20,52 +20,54 @@ struct PreconditionTests {
     /// By a part of the message.
     fileprivate static var misuses: [String: (Parts) -> Void] {
         var all: [String: (Parts) -> Void] = [:]
-        all["only a node of the list votes"] = { $0.tally.record(.granted, of: 1) }
-        all["a proposal is a number that nodes store"] = { _ in _ = Fencing(proposing: 0) }
-        all["an in-flight limit has room for a command"] = { _ in _ = InFlightLimit(0...1) }
-        all["a command is written after its batch"] = {
+        all["vote from an unknown node"] = { $0.tally.record(.granted, of: 1) }
+        all["the proposed fencing token is out of range"] = { _ in _ = Fencing(proposing: 0) }
+        all["the in-flight limit must be positive"] = { _ in _ = InFlightLimit(0...1) }
+        all["the batch's start time is in the future"] = {
             $0.inFlight.restartTimeouts(since: .distantFuture, at: $0.batch.now, policy: $0.policy)
         }
-        all["a node has one subscription connection"] = {
+        all["the subscription connection is already in use"] = {
             for _ in 1...2 {
                 $0.listener.dial(&$0.batch)
             }
         }
         all["the node is not connected"] = { _ = $0.node.connection }
-        all["a subscription ends on its own connection"] = {
+        all["cannot unsubscribe without a connection"] = {
             $0.nodes.unsubscribe(from: [], on: NodeSet(0), isLast: true, into: &$0.batch)
         }
-        all["a quarantine begins before its next vote is counted"] = {
+        all["node events must be handled before the next vote"] = {
             $0.batch.post(.listening, of: 0)
             $0.nodes.update(0, isWanted: { _ in true }, in: &$0.batch) { _, _ in }
         }
-        all["a resource has one contention"] = { _ = $0.contentions.add(Contention(key: $0.key)) }
-        all["a request leaves the queue once"] = { _ in
+        all["duplicate contention entry for a resource"] = { _ = $0.contentions.add(Contention(key: $0.key)) }
+        all["the request is not in the queue"] = { _ in
             var queue = WaiterQueue()
             for index in 0...1 { queue.append(index) }
             for _ in 1...2 { queue.remove(0) }
         }
-        all["a request joins once"] = {
+        all["the request has already joined"] = {
             for _ in 1...2 {
                 $0.waiting.join(0, key: $0.key, want: .whole, deadline: .distantFuture, at: $0.batch.context)
             }
         }
-        all["a contention is left idle"] = { $0.contentions.remove(0) }
-        all["the generator was lent"] = { _ = $0.batch.context.random() }
-        all["has no first"] = { _ = $0.deque.removeFirst() }
+        all["cannot remove a contention entry that is in use"] = { $0.contentions.remove(0) }
+        all["the placeholder generator must not be used"] = { _ = $0.batch.context.random() }
+        all["the queue is empty"] = { _ = $0.deque.removeFirst() }
         all["has no element 0"] = { _ = $0.deque[0] }
         all["has no element 1"] = { $0.deque[1] = 0 }
         all["nodes, not 0"] = { _ in _ = Engine(Policy(nodes: 0)) }
         all["a node set holds at most"] = { _ in _ = NodeSet(first: 16) }
-        all["no number above the limit is remembered"] = { $0.counters.remember(.max, of: [1]) }
-        all["one list or two"] = { _ in _ = Quorum(nodes: 1, lists: [NodeSet(0), NodeSet(0), NodeSet(0)]) }
+        all["the fencing token exceeds the limit"] = { $0.counters.remember(.max, of: [1]) }
+        all["two node lists"] = { _ in _ = Quorum(nodes: 1, lists: [NodeSet(0), NodeSet(0), NodeSet(0)]) }
         all["cannot become"] = { $0.lock.machine.lose(.expired) }
         all["no owner ID before its first attempt"] = { _ = $0.lock.command(.release()) }
-        all["only a lease is released"] = {
+        all["cannot release a lock that is still being acquired"] = {
             var effects = Effects(nodes: $0.nodes, batch: Batch(context: Context(now: $0.batch.now, policy: $0.policy)))
             $0.lock.release(effects: &effects)
         }
-        all["only a lease is extended"] = { $0.lock.machine.renew(ttl: .seconds(1), for: [], at: $0.batch.context) }
+        all["cannot extend a lock that is not held"] = {
+            $0.lock.machine.renew(ttl: .seconds(1), for: [], at: $0.batch.context)
+        }
         return all
     }
 }

@@ -51,7 +51,7 @@ enum AnswerState<Value: Sendable>: Sendable {
         case .filled:
             return false
         case .waiting, .taken:
-            preconditionFailure("an answer is waited for once")
+            preconditionFailure("the answer was awaited twice")
         }
     }
 

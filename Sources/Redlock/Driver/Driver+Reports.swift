@@ -8,9 +8,9 @@ extension Driver {
     /// - Parameter parts: The parts of the engine that are due.
     func noProgress(_ parts: [String]) -> Redlock.Event {
         var event = Redlock.Event(kind: .noProgress)
-        let due = parts.isEmpty ? "nothing that can be named" : parts.joined(separator: ", ")
+        let due = parts.isEmpty ? "an unknown timer" : parts.joined(separator: ", ")
         event.reason =
-            "an error in the library: \(Limits.idleTimers) timers in a row changed nothing, and \(due) is still due; "
+            "internal error: \(Limits.idleTimers) timers in a row changed nothing, and \(due) is still due; "
             + "please report it with this line"
         return event
     }
@@ -115,23 +115,23 @@ extension Driver {
         case .sameServer(let node, let first):
             event = about(.sameServer, node: node)
             event?.reason =
-                "it is the same server as \(nodes[first]), so its vote does not count; "
-                + "the members of a cluster, and Sentinels, go into one URL (redis+cluster://a,b,c)"
+                "same server as \(nodes[first]), so its vote does not count; "
+                + "list cluster members or Sentinels in one URL (redis+cluster://a,b,c)"
         case .unverified(let node, let reason):
             event = about(.nodeUnverified, node: node)
             event?.reason = reason
         case .clockGained(let node, let gain):
             event = about(.nodeExpiresEarly, node: node)
             event?.reason =
-                "its clock gained \(gain.millisecondsRoundedUp) ms on this machine's, so locks there expire early unless they are renewed"
+                "the node's clock gained \(gain.millisecondsRoundedUp) ms on this machine's, so locks there expire early unless they are renewed"
         case .keyVanished(let node, let early):
             event = about(.nodeExpiresEarly, node: node)
             event?.reason =
-                "it lost a lock \(early.millisecondsRoundedUp) ms before its expiry; check its clock and its eviction policy"
+                "the node lost a lock \(early.millisecondsRoundedUp) ms before its expiry; check its clock and its eviction policy"
         case .evicts(let node, let policy):
             event = about(.nodeEvicts, node: node)
             event?.reason =
-                "it evicts keys when its memory is full (\(policy)), so a lock can get two holders; set maxmemory-policy to noeviction"
+                "the node evicts keys when its memory is full (\(policy)), so two clients can hold the same lock; set maxmemory-policy to noeviction"
         case .releaseDropped(let node):
             event = about(.releaseDropped, node: node)
         case .overloaded:

@@ -32,7 +32,7 @@ extension Refusal {
             "several clients each hold a minority of the nodes; keys of dead clients must expire first"
         case .unavailable where votes.allSatisfy { $0 == .failed(.overloaded) }: Self.overload
         case .unavailable: votes.summary
-        case .denied: "this client is rejected; check the URL and the permissions"
+        case .denied: "access denied; check the URL and the permissions"
         case .expired: "the attempt took longer than the TTL or the quarantine allows"
         case .cancelled: "the task was cancelled"
         case .shutDown: Loss.Reason.shutDown.message
@@ -40,7 +40,7 @@ extension Refusal {
     }
 
     static let overload =
-        "the nodes answer too slowly for this process's rate of requests; check their latency, or limit its concurrency"
+        "the nodes answer too slowly for this process's request rate; check their latency, or reduce concurrency"
 
     /// More about a vote that this request did not get itself.
     func detail(of vote: Vote) -> String? {
@@ -116,7 +116,7 @@ extension Loss.Reason {
         case .notExtended: "could not renew it in time"
         case .expired: "the lease expired"
         case .taken: "its key was deleted, evicted or overwritten"
-        case .keyGone: "a node lost its key early, by a clock jump or an eviction, and too few other nodes have it"
+        case .keyGone: "a node lost its key early (clock jump or eviction), and too few other nodes have it"
         case .notReclaimed: "its key was lost in a restart or a failover, and could not be restored in time"
         case .clockGained: "the lease may have expired, and too few nodes confirmed it"
         case .maximumHold: "maximum hold time reached (maximumHold, --max-hold)"

@@ -102,13 +102,15 @@ extension JobHolder {
         guard let skipped = machine.skipped else { return }
         reportSkip(
             of: ScheduledRun.name(at: skipped.lowerBound),
-            reason: "it was not done in time; the schedule continues with \(ScheduledRun.name(at: skipped.upperBound))")
+            reason:
+                "the run was not done in time; the schedule continues with \(ScheduledRun.name(at: skipped.upperBound))"
+        )
     }
 
     /// Reports a run that this process was to do, unless it is among the skipped runs that this holder has found in the record.
     func reportGivingUp(_ run: Run) {
         guard let due = run.times?.last, machine.skipped?.contains(due) != true else { return }
-        reportSkip(of: run.name, reason: "it has not succeeded, and it is too late to begin an attempt")
+        reportSkip(of: run.name, reason: "the run has not succeeded, and it is too late to start an attempt")
     }
 
     private func reportSkip(of run: String, reason: String) {

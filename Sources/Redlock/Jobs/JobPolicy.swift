@@ -1,26 +1,26 @@
 extension Redlock {
-    /// How often a run of a job is tried, and how long and how late it may be. Give all processes the same policy.
+    /// The retry policy and time limits of a job. Use the same policy in all processes.
     public struct JobPolicy: Hashable, Sendable {
         package static let attemptLimits = 1...1_000_000
         package static let delayLimits = Duration.milliseconds(1) ... .seconds(366 * 86_400)
         package static let timeLimits = Duration.seconds(1) ... .seconds(366 * 86_400)
 
-        /// How often a run may fail, over all processes: 1 to 1,000,000. An attempt that is cancelled or shut down does not count.
+        /// The maximum number of attempts per run, across all processes: 1 to 1,000,000. An attempt that is cancelled or shut down does not count.
         ///
         /// With nil, the default, a scheduled run gets seven attempts, as a Kubernetes Job does, and none once the next run is due. A
         /// named run has no limit, so that a corrected migration can be deployed.
         public var attempts: Int?
-        /// The pause after the first failure: 1 ms to 366 days. Default 10 s. It doubles with each further failure, up to 6 minutes.
+        /// The delay after the first failure: 1 ms to 366 days. Default 10 s. It doubles with each further failure, up to 6 minutes.
         public var retryDelay: Duration
         /// How long an attempt may take: 1 s to 366 days; nil for no limit.
         ///
         /// After this time the body is cancelled, and the attempt has failed. The lock is renewed until the body has stopped, so that no other
-        /// attempt runs beside it. Only ``Redlock/Configuration/maximumHold`` takes the lock from a body that ignores cancellation.
+        /// attempt runs concurrently. Only ``Redlock/Configuration/maximumHold`` takes the lock from a body that ignores cancellation.
         public var timeLimit: Duration?
-        /// How long after its due time the first attempt at a run may begin: 1 s to 366 days; nil for until the next run is due.
+        /// How long after its due time the first attempt at a run may begin: 1 s to 366 days; nil means until the next run is due.
         public var startingDeadline: Duration?
 
-        /// Creates a policy. A value out of its range is an error of the call that uses it.
+        /// Creates a policy. The call that uses the policy throws if a value is out of range.
         public init(
             attempts: Int? = nil, retryDelay: Duration = .seconds(10), timeLimit: Duration? = nil,
             startingDeadline: Duration? = nil

@@ -1,11 +1,11 @@
 extension Redlock {
-    /// The run that the body of a job is to do.
+    /// The run that is passed to a job's body.
     public struct JobRun<Held: Lease>: Sendable {
         /// The name of the run, such as `2026-12-01T03:00Z` or `v42`. It is the same in all attempts, so it can be an idempotency key.
         public let name: String
         /// When the run was due; nil without a schedule.
         public let dueTime: Timestamp?
-        /// One more than the number of attempts at this run that have failed, in any process.
+        /// The attempt number: 1 plus the number of failed attempts at this run, across all processes.
         public let attempt: Int
         /// The lease of the job's lock. It is renewed while the body runs.
         public let lease: Held

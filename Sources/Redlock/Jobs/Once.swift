@@ -8,27 +8,29 @@ extension Redlock {
     /// try await redlock.once("migration", run: "v42", waitingUpTo: .seconds(600)) { _ in try await migrate() }
     /// ```
     ///
-    /// The lock is the job's name. So all runs of the job exclude each other, and a plain lock of that name.
+    /// The job's name is also the name of its lock, so runs of the job exclude each other and any plain lock with that
+    /// name.
     ///
-    /// A call makes at most one attempt. That fails if `body` throws, exceeds the time limit or loses the lock, or if its process dies. The
-    /// next call then tries again, after the pause of the `policy` (none if the process died), even if that is longer than `wait`. If `body` is cancelled by its caller
-    /// or by a shutdown, the run has neither succeeded nor failed, and the next call begins at once.
+    /// A call makes at most one attempt. The attempt fails if `body` throws, exceeds the time limit or loses the lock,
+    /// or if the process dies. The next call then retries after the policy's retry delay (immediately if the process
+    /// died), even if that delay is longer than `wait`. If `body` is cancelled by its caller or by a shutdown, the run
+    /// has neither succeeded nor failed, and the next call starts immediately.
     ///
     /// - Parameters:
     ///   - resource: The name of the job: at most 512 bytes with the key prefix.
     ///   - kind: `.exclusive` or `.fenced`.
-    ///   - run: Which run of the job it is.
+    ///   - run: The run to perform.
     ///   - ttl: How long the lock outlives a process that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
     ///   - wait: How long to wait while another process holds the lock, to take over if it fails. Default zero.
-    ///   - memory: For how long the nodes remember the run after its last attempt: 1 s to 366 days. By default, a named run is
-    ///     remembered for ever, in a key of about 1 kB. The run of a schedule is always remembered until the next one is due, and the job's
-    ///     last success until there is another.
+    ///   - memory: How long the nodes remember the run after its last attempt: 1 s to 366 days. By default, a named run is
+    ///     remembered forever, in a key of about 1 kB. A scheduled run is always remembered until the next one is due, and the job's
+    ///     last success until the next success.
     ///   - rerun: Whether to make an attempt at once, even if the run is done or has no attempt left. Every call that passes true runs
     ///     `body`. If that fails, a run that was done stays done.
-    ///   - policy: The number of attempts, and their limits.
+    ///   - policy: The retry policy and time limits.
     ///   - isolation: The caller's actor. Keep the default.
     ///   - body: The work. It must respond to cancellation. The first 200 bytes of the description of its error are stored on the nodes.
-    /// - Returns: The value that `body` returned; nil if the run had succeeded before, or is skipped because it is too late for it.
+    /// - Returns: The value that `body` returned; nil if the run has already succeeded, or is skipped because its deadline has passed.
     /// - Throws: The same as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``; `CancellationError` if `body` returned after its caller was
     ///   cancelled; or ``RedlockError`` with the code `timeLimitExceeded`, `attemptsExhausted`, or `notRecorded` if no quorum has stored the success.
     ///   Storing is retried until the lease is lost or the caller is cancelled, and for at least one TTL.
@@ -85,7 +87,7 @@ extension Redlock {
 
 extension Redlock.Lease {
     fileprivate var endedEarly: RedlockError {
-        RedlockError(.lost, "the lease ended before the work did", resource: resource)
+        RedlockError(.lost, "the lease ended before the work finished", resource: resource)
     }
 
     /// Starts a timer that tells the holder to stop. The lease is still renewed.

@@ -20,7 +20,8 @@ extension Redlock {
     {
         guard kind.isExclusive else {
             throw RedlockError(
-                .invalidArgument, "a job has one holder: use .exclusive or .fenced", resource: request.resource)
+                .invalidArgument, "a job requires an exclusive lock; use .exclusive or .fenced",
+                resource: request.resource)
         }
         while true {
             if let success = await success(of: request) { return .declined(.done(success)) }
@@ -96,7 +97,7 @@ extension RedlockError {
     package init(attemptsExhaustedBy last: RunAttempt, of resource: Resource, rerunOption: String) {
         let reason = if case .failed(let reason, _) = last.outcome { reason } else { "" }
         let message =
-            "run '\(last.run.name.printable)' has failed in its last attempt, number \(last.number): \(reason.excerpt()). "
+            "run '\(last.run.name.printable)' failed on attempt \(last.number) and has no attempts left: \(reason.excerpt()). "
             + "To try again, pass \(rerunOption)"
         self.init(.attemptsExhausted, message, resource: resource)
     }

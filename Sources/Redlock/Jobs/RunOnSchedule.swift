@@ -17,18 +17,19 @@ extension Redlock {
     /// }
     /// ```
     ///
-    /// Runs never overlap. If several become due during a slow run or an outage, the latest one is done, and the others are skipped. A
-    /// process that starts late catches up in the same way, but the first deploy of a job starts no run of the past.
+    /// Runs never overlap. If several become due during a slow run or an outage, only the latest is performed. A
+    /// process that starts late catches up in the same way, but a newly deployed job does not start runs that were due
+    /// in the past.
     ///
-    /// **An error of `body` does not end the schedule.** It is stored in the job's record and reported as the event
-    /// ``Event/Kind/runFailed``, and one of the processes tries again as the `policy` says.
+    /// **An error thrown by `body` does not end the schedule.** It is stored in the job's record and reported as the event
+    /// ``Event/Kind/runFailed``, and one of the processes retries according to `policy`.
     ///
     /// - Parameters:
     ///   - resource: The name of the job, and of its lock: at most 512 bytes with the key prefix.
-    ///   - schedule: When it is due.
+    ///   - schedule: When the job is due.
     ///   - kind: `.exclusive` or `.fenced`.
     ///   - ttl: How long the job is blocked by a process that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
-    ///   - policy: The number of attempts, and their limits.
+    ///   - policy: The retry policy and time limits.
     ///   - isolation: The caller's actor. Keep the default.
     ///   - body: The work. It must respond to cancellation. The first 200 bytes of the description of its error are stored on the nodes.
     /// - Throws: `CancellationError`; or ``RedlockError`` with the code `accessDenied`, `shutDown`, `alreadyHeld` or `invalidArgument`.

@@ -15,13 +15,14 @@ extension Redlock {
             Schedule(timetable: try Timetable(every: period, offset: offset))
         }
 
-        /// Due by an expression of crontab(5) or of a Kubernetes CronJob: `0 3 * * *`, `0/5 * ? * MON-FRI`, `@daily`, `@every 1h30m`.
+        /// Creates a schedule from a crontab(5) or Kubernetes CronJob expression: `0 3 * * *`, `0/5 * ? * MON-FRI`, `@daily`, `@every 1h30m`.
         /// As in Quartz, the day `L` is the last of the month.
         ///
-        /// A time of day that a change of the clock skips is due right after the change. One that it repeats is due the first time.
+        /// If a daylight saving change skips the scheduled time of day, the run is due right after the change. If that
+        /// time occurs twice, the run is due at the first occurrence.
         ///
         /// - Parameters:
-        ///   - expression: It may begin with `CRON_TZ=ZONE` or `TZ=ZONE`, in the place of `timeZone`.
+        ///   - expression: The cron expression. It may begin with `CRON_TZ=ZONE` or `TZ=ZONE`, instead of `timeZone`.
         ///   - timeZone: A name such as `Europe/Berlin`, which needs the package tzdata, or `UTC`. By default it is the variable `CRON_TZ`, or else
         ///     `TZ`, or else the machine's zone. It must be the same in all processes.
         /// - Throws: ``RedlockError`` with the code `invalidArgument` if the expression is invalid or never due, or its time zone is unknown.

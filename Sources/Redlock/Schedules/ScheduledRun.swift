@@ -3,7 +3,7 @@ package import RedlockJobs
 extension Redlock {
     /// One run of a job, such as `v42` or `2026-12-01T03:00Z`.
     ///
-    /// All processes must give one run the same name. ``Schedule/dueRun(on:)`` derives it from a schedule and the clock.
+    /// All processes must use the same name for a run. ``Schedule/dueRun(on:)`` derives it from a schedule and the clock.
     public struct ScheduledRun: Sendable {
         let run: Run
 

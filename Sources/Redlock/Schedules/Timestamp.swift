@@ -3,7 +3,7 @@ internal import RedlockIO
 extension Redlock {
     /// A point in time on a wall clock, with a resolution of one millisecond.
     ///
-    /// With Foundation, convert it by `Date(timeIntervalSince1970: Double(timestamp.millisecondsSince1970) / 1_000)`.
+    /// With Foundation, convert it with `Date(timeIntervalSince1970: Double(timestamp.millisecondsSince1970) / 1_000)`.
     public struct Timestamp: Hashable, Comparable, Sendable, CustomStringConvertible {
         /// The Unix time: milliseconds since 1970-01-01T00:00Z, without leap seconds.
         public let millisecondsSince1970: Int64

@@ -26,7 +26,7 @@ struct Fencing: Sendable {
     private(set) var nodesWithKey = NodeSet()
 
     init(proposing token: Int64) {
-        precondition((1...Limits.highestFencingToken).contains(token), "a proposal is a number that nodes store")
+        precondition((1...Limits.highestFencingToken).contains(token), "the proposed fencing token is out of range")
         self.token = token
     }
 

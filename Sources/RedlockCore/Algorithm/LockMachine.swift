@@ -187,7 +187,7 @@ extension LockMachine {
         case .held, .lost(.expired): return .expired
         case .lost: return .lost
         case .releasing, .ended: return .released
-        case .idle, .acquiring: preconditionFailure("only a lease is extended")
+        case .idle, .acquiring: preconditionFailure("cannot extend a lock that is not held")
         }
     }
 

@@ -22,7 +22,7 @@ package struct Quorum: Hashable, Sendable {
     /// - Parameter lists: While the list of nodes changes: the nodes of the old list, and those of the new one. Empty for one list,
     ///   which has all nodes.
     package init(nodes: Int, lists: [NodeSet] = []) {
-        precondition(lists.count <= 2, "a quorum is of one list or two, not of \(lists.count)")
+        precondition(lists.count <= 2, "expected at most two node lists, got \(lists.count)")
         let shares = (lists.isEmpty ? [NodeSet(first: nodes)] : lists).map {
             Share(needed: Rules.quorum(of: $0.count), nodes: $0)
         }

@@ -146,7 +146,7 @@ struct Hold: Sendable {
     }
 
     private mutating func beginRenewal(ttl: Nanoseconds, callers: [ExtensionID], at context: borrowing Context) {
-        precondition(renewal == nil, "one renewal is under way at a time")
+        precondition(renewal == nil, "a renewal is already in progress")
         rounds += 1
         renewal = Renewal(
             round: rounds, unsent: NodeSet(first: context.policy.nodeCount), start: context.now, ttl: ttl,

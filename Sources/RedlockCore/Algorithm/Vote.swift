@@ -78,7 +78,7 @@ package struct Tally: Sendable {
 
     /// Records a vote. A later vote of a node replaces an earlier one: an answer after the time-out still counts.
     mutating func record(_ vote: Vote, of node: Int) {
-        precondition(nodes.contains(node), "only a node of the list votes")
+        precondition(nodes.contains(node), "vote from an unknown node")
         granted.remove(node)
         refused.remove(node)
         failed.remove(node)

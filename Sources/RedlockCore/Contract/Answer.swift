@@ -34,7 +34,7 @@ package enum Answer: Hashable, Sendable {
     /// The reading of a clock that a server reported; a failure unless it is between 1970 and 2100.
     package static func clock(microseconds: Int64?) -> Answer {
         guard let microseconds, (0..<4_102_444_800_000_000).contains(microseconds) else {
-            return .failed(.invalid, "its clock has no valid time")
+            return .failed(.invalid, "the server reported an invalid time")
         }
         return .clock(.microseconds(microseconds))
     }
@@ -119,7 +119,7 @@ extension Answer {
         case .refused: .heldByAnother
         case .missing: .missing
         case .failed(let error): .failed(error.failure)
-        case .clock, .identity, .key: .failed(.protocolViolation("the answer to a question"))
+        case .clock, .identity, .key: .failed(.protocolViolation("not a reply to a lock command"))
         }
     }
 }

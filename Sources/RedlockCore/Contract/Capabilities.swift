@@ -37,7 +37,7 @@ package struct Capabilities: Hashable, Sendable {
     /// Why the store can never grant such a lock; nil if it can.
     package func problem(with mode: Mode, ttl: Nanoseconds = .forever) -> String? {
         guard hasAllModes || mode == .exclusive else {
-            return "\(store) has exclusive locks of one resource only; \(mode.name) needs Redis or Valkey nodes"
+            return "\(store) supports only exclusive locks of one resource; \(mode.name) needs Redis or Valkey nodes"
         }
         guard ttl < shortestTTL else { return nil }
         return "\(store) expires locks in whole seconds; the ttl must be \(shortestTTL.secondsRoundedUp) s or more"

@@ -17,7 +17,7 @@ struct InFlightLimit: Sendable {
     private var timelyAnswers = 0
 
     init(_ limits: ClosedRange<Int> = Limits.inFlightLimit) {
-        precondition(limits.lowerBound > 0, "an in-flight limit has room for a command")
+        precondition(limits.lowerBound > 0, "the in-flight limit must be positive")
         self.limits = limits
         size = limits.lowerBound
     }

@@ -89,7 +89,7 @@ struct CommandsInFlight: Sendable {
     /// Gives the commands that were sent since `start` the whole node timeout from now. They keep the instant at which
     /// they were sent, because the clock watch needs a lower bound there.
     mutating func restartTimeouts(since start: Instant, at now: Instant, policy: Policy) {
-        precondition(start <= now, "a command is written after its batch")
+        precondition(start <= now, "the batch's start time is in the future")
         var index = all.count
         while index > timedOut, all[index - 1].sentAt >= start {
             index -= 1

@@ -34,7 +34,7 @@ struct Listener: Sendable {
     }
 
     mutating func dial(_ batch: inout Batch) {
-        precondition(isIdle, "a node has one subscription connection")
+        precondition(isIdle, "the subscription connection is already in use")
         state = .connecting
         dialer.dial(&batch)
     }

@@ -187,11 +187,11 @@ extension Node {
             // If the address ever leads back to the old server, that must not look as if it had seen all locks.
             let isDeposed = facts.incarnation != seen.incarnation
             if isDeposed { send(Command(record: NodeRecord.deposed.description, insteadOf: seen.record), into: &batch) }
-            let reason = "its address leads to another server or other data now"
+            let reason = "the address now points to a different server or data set"
             return disconnect(reason: reason, kind: .unreachable, discardUnsent: !isDeposed, into: &batch)
         }
         guard dial.startedAt < replaceableFrom(batch.policy) else {
-            return disconnect(reason: "it answers only on a new connection", kind: .unreachable, into: &batch)
+            return disconnect(reason: "the server answers only on a new connection", kind: .unreachable, into: &batch)
         }
         trust.confirmation.confirm(at: dial.startedAt + facts.lookupTime)
         forgetFailedConfirmations(at: batch.context)
@@ -205,7 +205,7 @@ extension Node {
         guard !trust.confirmation.hasEvidence else { return hurryProbe(at: batch.context) }
         connection.unconfirmedSince = connection.unconfirmedSince ?? batch.now
         if isDenied { connectionDenial.recordDenial(at: batch.now) }
-        fail(queued.removeAll(), with: .unreachable("a new connection fails: \(reason)"), into: &batch)
+        fail(queued.removeAll(), with: .unreachable("could not open a new connection: \(reason)"), into: &batch)
     }
 
     private mutating func forgetFailedConfirmations(at context: borrowing Context) {

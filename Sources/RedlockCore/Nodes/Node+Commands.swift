@@ -146,7 +146,7 @@ extension Node {
             batch.report(.answersAgain(node: index))
         }
         guard let sent = inFlight.takeAnswered(at: batch.now) else {
-            disconnect(reason: "it sent an unexpected reply", kind: .unreachable, into: &batch)
+            disconnect(reason: "the server sent an unexpected reply", kind: .unreachable, into: &batch)
             return nil
         }
         limit.recordAnswer(sentAt: sent.sentAt, inFlight: inFlight.count + 1, at: batch.context)

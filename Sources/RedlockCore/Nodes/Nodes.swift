@@ -41,7 +41,7 @@ struct Nodes: Sendable {
     mutating func update<Result>(
         _ node: Int, isWanted: (Purpose) -> Bool, in batch: inout Batch, by input: (inout Node, inout Batch) -> Result
     ) -> Result {
-        precondition(batch.nodeEvents.isEmpty, "a quarantine begins before its next vote is counted")
+        precondition(batch.nodeEvents.isEmpty, "node events must be handled before the next vote")
         let connection = nodes[node].connectionID
         let before = nodes[node].availability(for: .longestJob, at: batch.context)
         let result = input(&nodes[node], &batch)
@@ -281,7 +281,7 @@ extension Nodes {
 
     /// - Parameter isLast: Whether no other resource is subscribed to.
     mutating func unsubscribe(from names: [ResourceKey], on targets: NodeSet, isLast: Bool, into batch: inout Batch) {
-        precondition(targets.allSatisfy(isListening), "a subscription ends on its own connection")
+        precondition(targets.allSatisfy(isListening), "cannot unsubscribe without a connection")
         for name in names {
             for node in targets { batch.directives.append(.unsubscribe(key: name.bytes, node: node)) }
         }

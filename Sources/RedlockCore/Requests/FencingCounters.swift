@@ -22,7 +22,7 @@ struct FencingCounters: Sendable {
     }
 
     mutating func remember(_ token: Int64, of key: [UInt8]) {
-        precondition(token <= Limits.highestFencingToken, "no number above the limit is remembered")
+        precondition(token <= Limits.highestFencingToken, "the fencing token exceeds the limit")
         let highest = max(token, highest(of: key))
         if recent[key] == nil, recent.count >= Limits.fencingCountersRemembered / 2 {
             older = recent

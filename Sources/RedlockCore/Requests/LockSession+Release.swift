@@ -3,7 +3,7 @@
 extension LockSession {
     /// A second call has no effect.
     mutating func release(effects: inout Effects) {
-        precondition(!machine.isUndecided, "only a lease is released")
+        precondition(!machine.isUndecided, "cannot release a lock that is still being acquired")
         guard machine.canRelease else { return }
         let targets = machine.beginRelease(at: effects.context)
         refuseExtensions(.released, effects: &effects)

@@ -72,7 +72,7 @@ struct LockTable: Sendable {
     /// Returns the index.
     mutating func begin(_ lock: LockID, request: consuming AcquireRequest, at now: Instant) -> Int {
         let index = Int(lock.index)
-        precondition(entries[index].generation == lock.generation && !entries[index].isUsed, "a name is used once")
+        precondition(entries[index].generation == lock.generation && !entries[index].isUsed, "stale or reused lock ID")
         entries[index].isUsed = true
         self[index] = LockSession(lock, request: request, at: now)
         count += 1
@@ -81,13 +81,13 @@ struct LockTable: Sendable {
 
     /// Frees the name of a request that is not served at all.
     mutating func giveBack(_ lock: LockID) {
-        precondition(!entries[Int(lock.index)].isUsed, "a name in use is not given back")
+        precondition(!entries[Int(lock.index)].isUsed, "the lock ID is still in use")
         free.append(Int(lock.index))
     }
 
     mutating func markChanged(_ index: Int) {
         guard !entries[index].isChanged else { return }
-        precondition(entries[index].isUsed, "only a request that is served changes")
+        precondition(entries[index].isUsed, "cannot change an inactive request")
         entries[index].isChanged = true
         changed.append(index)
     }

@@ -115,7 +115,7 @@ extension Requests {
     }
 
     private mutating func beginAttempt(_ index: Int, effects: inout Effects) {
-        precondition(!effects.batch.isShuttingDown, "no attempt begins during the shutdown")
+        precondition(!effects.batch.isShuttingDown, "cannot begin an attempt during shutdown")
         let token = counters.propose(for: locks[index].request, at: effects.now)
         // A plain SET until there is contention, because it costs a node least.
         let isContended =

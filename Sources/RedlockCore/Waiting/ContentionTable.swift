@@ -33,7 +33,7 @@ struct ContentionTable: Sendable {
         generation += 1
         let index = free.popLast() ?? entries.count
         let other = indices.updateValue(index, forKey: contention.key)
-        precondition(other == nil, "a resource has one contention")
+        precondition(other == nil, "duplicate contention entry for a resource")
         if index == entries.count { entries.append(Self.unused) }
         entries[index] = (contention, generation)
         return index
@@ -46,7 +46,7 @@ struct ContentionTable: Sendable {
     }
 
     mutating func remove(_ index: Int) {
-        precondition(self[index].isIdle, "a contention is left idle")
+        precondition(self[index].isIdle, "cannot remove a contention entry that is in use")
         if self[index].subscribed != nil {
             listeningCount -= 1
             for name in self[index].key.names {

@@ -32,7 +32,7 @@ struct WaiterQueue: Sendable {
 
     mutating func remove(_ index: Int) {
         guard let link = links.removeValue(forKey: index) else {
-            preconditionFailure("a request leaves the queue once")
+            preconditionFailure("the request is not in the queue")
         }
         links[link.older]?.newer = link.newer
         links[link.newer]?.older = link.older

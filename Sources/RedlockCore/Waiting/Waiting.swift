@@ -76,8 +76,8 @@ extension Waiting {
             wants.append(.whole)
         }
         wants[index] = want
-        guard case .none = members[index] else { preconditionFailure("a request joins once") }
-        precondition(vacated.isEmpty, "the last input has been settled")
+        guard case .none = members[index] else { preconditionFailure("the request has already joined") }
+        precondition(vacated.isEmpty, "the previous input was not fully processed")
         // If the digests collide, the other request is for another resource. A contention does it no harm.
         if let other = uncontended[key.shortDigest] { _ = makeContention(for: Int(other), at: context.now) }
         guard let entry = contentions.index(of: key) else {

@@ -66,7 +66,7 @@ struct LeaseTests {
         await clock.advance(by: .seconds(9))
         let event = await events.first { $0.kind == .nodeExpiresEarly }
         #expect(event?.node == nodes[0].name)
-        #expect(event?.reason?.hasPrefix(byClock ? "its clock gained" : "it lost a lock") == true)
+        #expect(event?.reason?.hasPrefix(byClock ? "the node's clock gained" : "the node lost a lock") == true)
         #expect(!nodes.keys(of: "r").contains(nil))
         #expect(await lease.release())
     }

@@ -170,10 +170,10 @@ struct SeveralTests {
         #expect(
             await message {
                 try await redlock.once(["a", "b"], run: ScheduledRun("1"), ttl: .seconds(10)) { _ in }
-            }.hasSuffix("name one"))
+            }.hasSuffix("got several"))
         #expect(
             await message { _ = try await redlock.status(of: Resource(all: names)) }
-                == "several resources are named here; name one")
+                == "expected one resource, but got several")
         let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
         #expect(await message { _ = try await lease.detach() }.hasPrefix("only an exclusive lock of one resource"))
         await lease.release()

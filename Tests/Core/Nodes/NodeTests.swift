@@ -179,7 +179,7 @@ struct ConnectionTests {
                 Issue.record("no report")
                 return
             }
-            #expect(reason == "it sent an unexpected reply")
+            #expect(reason == "the server sent an unexpected reply")
         }
     }
 
@@ -661,7 +661,7 @@ struct StalledNodeTests {
                 Issue.record("no report")
                 return
             }
-            #expect(reason == "it stopped answering")
+            #expect(reason == "the server stopped answering")
         }
     }
 

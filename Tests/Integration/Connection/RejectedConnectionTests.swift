@@ -84,7 +84,7 @@ struct RejectedConnectionTests {
         let error = await #expect(throws: RedlockError.self) {
             _ = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         }
-        #expect(error?.votes.map(\.detail) == ["it is a replica; writes go to its primary"])
+        #expect(error?.votes.map(\.detail) == ["the server is a replica; writes go to its primary"])
         #expect(events.events.map(\.kind).contains(.nodeQuarantined) == false)
         cluster.nodes[1].command("REPLICAOF", "NO", "ONE")
         await events.wait(for: .nodeQuarantined)
@@ -119,7 +119,7 @@ struct RejectedConnectionTests {
         #expect(aliases.allSatisfy { $0.detail == "the same server as \(first)" })
         #expect(
             told.allSatisfy {
-                $0.reason?.hasPrefix("it is the same server as \(first), so its vote does not count") == true
+                $0.reason?.hasPrefix("same server as \(first), so its vote does not count") == true
             })
         await redlock.shutdown()
 

@@ -163,7 +163,7 @@ struct FencingTests {
             #expect(error?.code == .unavailable)
             let details = error?.votes.filter { $0.kind == .errorReply }.compactMap(\.detail) ?? []
             #expect(details.count == 2)
-            #expect(details.allSatisfy { $0.hasPrefix("it reports the fencing counter \(number)") })
+            #expect(details.allSatisfy { $0.hasPrefix("the node reports the fencing counter \(number)") })
         }
         await redlock.shutdown()
         withExtendedLifetime(liars) {}

@@ -15,7 +15,7 @@ struct QuarantineTests {
         let nodes = try await startNodes(1, on: store, keepsKeys: false)
         try await nodes[0].restart()
         let (redlock, _) = try nodes.observed { $0.quarantine = .endless }
-        #expect(await redlock.answer().contains("it is new, or has restarted without its data"))
+        #expect(await redlock.answer().contains("the server is new, or has restarted without its data"))
         await redlock.shutdown()
     }
 
@@ -45,7 +45,7 @@ struct QuarantineTests {
         primary.command("SAVE")
         #expect(try await Redlock.firstAnswer(of: primary.url) == "granted")
         try await RedisNode(server: primary).restart()
-        #expect(try await Redlock.firstAnswer(of: primary.url).contains("it may have lost locks"))
+        #expect(try await Redlock.firstAnswer(of: primary.url).contains("the server may have lost locks"))
     }
 
     @Test(
@@ -92,7 +92,9 @@ struct QuarantineTests {
         await events.nodesConnected(1)
         cluster.nodes[0].command("REPLICAOF", "127.0.0.1", "1")
         _ = await redlock.answer()
-        await events.wait { $0.kind == .nodeDisconnected && $0.reason == "it is a replica; writes go to its primary" }
+        await events.wait {
+            $0.kind == .nodeDisconnected && $0.reason == "the server is a replica; writes go to its primary"
+        }
         await redlock.shutdown()
     }
 

@@ -56,7 +56,7 @@ struct StartTests {
         try await awaitLapse(worker.process, cluster)
         worker.process.signal(SIGCONT)
         let end = try #require(await worker.readLine())
-        #expect(end.contains("before its holder could begin"), "\(end)")
+        #expect(end.contains("before the work could start"), "\(end)")
         #expect(end.contains("this process did not run for at least"), "\(end)")
         try await eventually("no key is left") { !cluster.hasKey("resource") }
         _ = await worker.finish()

@@ -37,7 +37,9 @@ struct StoreIdentityTests {
         "A store without a record is quarantined, and `init` is too late once it is in use", arguments: OtherStore.all)
     func withoutRecord(on store: OtherStore) async throws {
         let server = try await store.start(isInitialized: false)
-        #expect(try await Redlock.firstAnswer(of: server.url).contains("it is new, or has restarted without its data"))
+        #expect(
+            try await Redlock.firstAnswer(of: server.url).contains(
+                "the server is new, or has restarted without its data"))
         let run = try await Programs.run([
             Programs.redlock, "acquire", "--node-timeout", "10s", "--node", server.url, "r",
         ])
@@ -149,7 +151,7 @@ struct SQLIdentityTests {
         let primary = try await MySQLServer.start(product, settings: ["--log-bin"])
         #expect(try await Redlock.firstAnswer(of: primary.url, quarantine: .seconds(1)) == "granted")
         let replica = try await primary.standby()
-        #expect(try await Redlock.firstAnswer(of: replica.url).contains("it is a replica"))
+        #expect(try await Redlock.firstAnswer(of: replica.url).contains("the server is a replica"))
         let forgetting = [Programs.redlock, "admin", "forget-counters", "--older-than", "1h", "--node", replica.url]
         #expect(try await Programs.run(forgetting).lines.joined().contains("it is a replica"))
         primary.kill()
@@ -184,7 +186,7 @@ struct PostgreSQLIdentityTests {
         try copy.administrate(
             "CREATE SUBSCRIPTION feed CONNECTION '\(primary.url(user: SQLUser.admin.login))' PUBLICATION everything WITH (copy_data = false)"
         )
-        #expect(try await Redlock.firstAnswer(of: copy.url).contains("it is a replica"))
+        #expect(try await Redlock.firstAnswer(of: copy.url).contains("the server is a replica"))
     }
 
     @Test("A PostgreSQL server grants locks even if its WAL functions are unavailable")

@@ -3,9 +3,9 @@ import RedlockJSON
 import RedlockServers
 
 /// The vote of a server that has the data of another one.
-let replaced = "it may have lost locks"
+let replaced = "the server may have lost locks"
 /// The vote of a server after ``LocalServer/declareRestored()``.
-let restored = "it was marked as restored"
+let restored = "the server was marked as restored"
 
 extension LocalServer {
     /// Does what docs/stores.md asks of an administrator after a restore.
