@@ -42,7 +42,7 @@ package enum CarryOver: Hashable, Sendable {
         self = isComplete ? .complete(command) : isConfirmed ? .needed(command) : .unconfirmed(command)
     }
 
-    /// The command that copies it. It is worth sending also if a quorum has it, because a node of that quorum may fail.
+    /// The command that copies it. It is worth sending even if a quorum has it, because a node of that quorum may fail.
     package var command: Command? {
         switch self {
         case .complete(let command), .needed(let command), .unconfirmed(let command): command

@@ -3,48 +3,48 @@ internal import RedlockCore
 internal import RedlockJobs
 internal import RedlockPlatform
 
-/// What has become of a job's runs, as its record says; see `Redlock.jobStatus(of:)`.
+/// The state of a job's runs, read from the job record; see `Redlock.jobStatus(of:)`.
 public struct JobStatus: Hashable, Sendable {
-    /// One try of one process at a run. Anybody who may write to the nodes can put any characters into its texts. ``description``
+    /// One attempt at a run. Its strings are untrusted: anyone with write access to the nodes can set them. ``description``
     /// escapes them.
     public struct Attempt: Hashable, Sendable {
         /// The name of the run.
         public let run: String
         /// One more than the number of earlier failures of the run.
         public let number: Int
-        /// Whether the policy of its process allows no further attempt at the run.
+        /// Whether this is the last attempt that the process's policy allows for the run.
         public let isLastAllowed: Bool
-        /// How its process names itself (`Redlock.Configuration.holder`); empty if it does not.
+        /// The name of the process (`Redlock.Configuration.holder`); empty if it has none.
         public let holder: String
-        /// When it began, by the clock of its process.
+        /// When the attempt started, by the clock of the process that ran it.
         public let startTime: Redlock.Timestamp
-        /// How long it took; nil while it runs, and if its process has died.
+        /// How long the attempt took; nil if it is still running or its process died.
         public let duration: Duration?
-        /// Why it failed; nil if it did not.
+        /// Why the attempt failed; nil if it did not.
         public let failure: String?
-        /// The exit code with which a command failed; otherwise nil.
+        /// The exit code of a failed command; otherwise nil.
         public let exitCode: Int32?
     }
 
     /// The attempt that began last; nil if all runs were skipped.
     package let latest: Attempt?
-    /// The attempt that runs now; nil if there is none.
+    /// The attempt in progress; nil if there is none.
     public let running: Attempt?
     /// The latest attempt, if it was cancelled or shut down and no other has begun since.
     public let interrupted: Attempt?
     /// The last attempt that succeeded; nil if none has.
     public let lastSuccess: Attempt?
-    /// The last attempt that failed, also if its process has died; nil if none has.
+    /// The last attempt that failed or whose process died; nil if there is none.
     public let lastFailure: Attempt?
-    /// The name of the run that was skipped last, or of the first of several in a row; nil if none was.
+    /// The name of the last skipped run (the first, if several were skipped in a row); nil if no run was skipped.
     public let lastSkipped: String?
 }
 
 extension Redlock {
-    /// Reads the record of a job from all nodes. It changes nothing, and takes up to three round trips.
+    /// Reads the record of a job from all nodes. The call is read-only and takes up to three round trips.
     ///
-    /// - Returns: Nil if no run of a job with this name has ever begun or been skipped, or the nodes have lost its record. A plain lock leaves none.
-    /// - Throws: `RedlockError` with the code `unavailable` if too few nodes answer, or `invalidArgument` if the name is empty, too long or reserved, or if several are given.
+    /// - Returns: Nil if no run of a job with this name has ever begun or been skipped, or the nodes have lost its record. Plain locks have no record.
+    /// - Throws: `RedlockError` with the code `unavailable` if too few nodes answer, or `invalidArgument` if the name is empty, too long or reserved, or if several names are given.
     public func jobStatus(of resource: some ResourceConvertible) async throws(RedlockError) -> JobStatus? {
         let resource = resource.lockResource
         var record = try await jobRecord(of: resource)

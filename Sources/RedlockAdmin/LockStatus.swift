@@ -2,13 +2,13 @@ public import Redlock
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// Who holds a lock, since when and for how long, as its nodes say it; see `Redlock.status(of:)`.
+/// Who holds a lock and for how much longer, as reported by the nodes; see `Redlock.status(of:)`.
 ///
-/// It is true for the moment at which the nodes answered, and for people. Never decide by it whether to write: acquire the lock.
+/// The status is a snapshot for diagnostics. Never use it to decide whether to write: acquire the lock instead.
 public struct LockStatus: Hashable, Sendable {
-    /// What the nodes say together.
+    /// The state of the lock across all nodes.
     ///
-    /// More may be added, so a `switch` over them needs a default.
+    /// More values may be added, so a `switch` needs a `default` case.
     public struct State: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
         /// The name, as `redlock status --json` prints it.
         public let rawValue: String
@@ -24,20 +24,20 @@ public struct LockStatus: Hashable, Sendable {
         public static let held = State(rawValue: "held")
         /// No node that answered has a holder's key.
         public static let free = State(rawValue: "free")
-        /// Nobody holds the lock, and another client can acquire it. A few nodes have a key of an attempt that is under way, or
-        /// whose client died, or of a lost lease.
+        /// Nobody holds the lock, and another client can acquire it. A few nodes have a key from an attempt in progress,
+        /// a crashed client or a lost lease.
         public static let leftover = State(rawValue: "leftover")
-        /// Nobody holds the lock, and nobody can acquire it until keys expire: several attempts share the nodes.
+        /// Nobody holds the lock, and nobody can acquire it until keys expire: the nodes are split between several attempts.
         public static let split = State(rawValue: "split")
-        /// Nobody holds the lock, and the nodes keep it for the first request of ``LockStatus/waiters``.
+        /// Nobody holds the lock, and the nodes reserve it for the first request in ``LockStatus/waiters``.
         public static let reserved = State(rawValue: "reserved")
         /// Too few nodes answered.
         public static let unclear = State(rawValue: "unclear")
     }
 
-    /// What the nodes have keys of.
+    /// The kind of lock stored on the nodes.
     ///
-    /// More may be added, so a `switch` over them needs a default.
+    /// More values may be added, so a `switch` needs a `default` case.
     public struct Kind: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
         /// The name, as `redlock status --json` prints it.
         public let rawValue: String
@@ -51,86 +51,86 @@ public struct LockStatus: Hashable, Sendable {
 
         /// A lock with one holder.
         public static let exclusive = Kind(rawValue: "exclusive")
-        /// Readers, who hold the lock beside each other.
+        /// A lock that several readers can hold at the same time.
         public static let shared = Kind(rawValue: "shared")
-        /// Holders of permits.
+        /// A semaphore, whose holders have permits.
         public static let semaphore = Kind(rawValue: "semaphore")
     }
 
-    /// A client that has keys.
+    /// A client that owns the lock's key on at least one node.
     public struct Owner: Hashable, Sendable {
-        /// The owner ID of the lease: 40 hexadecimal digits. For a client of another library, the first 128 bytes that it stores.
+        /// The owner ID of the lease: 40 hexadecimal digits. For a client of another library, the first 128 bytes of the stored value.
         public let id: String
-        /// How the client names itself (`Redlock.Configuration.holder`); empty if it does not. It is cut after 128 bytes.
+        /// The client's name (`Redlock.Configuration.holder`), truncated to 128 bytes; empty if it has none.
         ///
-        /// Anybody who may write to the nodes can put any characters here, and into a foreign ``id``. ``description`` escapes
+        /// Anyone with write access to the nodes can put any characters here, and into a foreign ``id``. ``description`` escapes
         /// them.
         public let name: String
-        /// Whether the value is none of this library's.
+        /// Whether the stored value is not in this library's format.
         public let isForeign: Bool
     }
 
-    /// A request that waits for the lock.
+    /// A request that is waiting for the lock.
     public struct Waiter: Hashable, Sendable {
-        /// How its client names itself; see ``Owner/name``.
+        /// The name of the waiting client; see ``Owner/name``.
         public let name: String
-        /// What it waits for: `exclusive`, `shared` or `semaphore`.
+        /// The kind of lock requested: `exclusive`, `shared` or `semaphore`.
         public let kind: Kind
     }
 
-    /// What one node says.
+    /// The state of the lock on one node.
     public struct Node: Hashable, Sendable {
         /// The endpoint, without user and password.
         public let node: String
-        /// Whose key the node has: several for readers and permits, at most 256; empty for no key.
+        /// The owners of the key on this node: up to 256 for shared locks and semaphores; empty if there is no key.
         public let owners: [Owner]
         /// The first of them; nil for no key.
         package var owner: Owner? { owners.first }
-        /// How long the node keeps the key; nil if there is no key, or if the key has no expiry.
+        /// The key's remaining TTL; nil if there is no key, or if the key has no expiry.
         public let remaining: Duration?
-        /// The highest fencing token that the node accepted; nil for none.
+        /// The highest fencing token that the node accepted; nil if there is none.
         public let fencingToken: Int64?
         /// The revision of etcd at which the key was last changed, as `etcdctl` prints it (`mod_revision`); nil for other stores.
         package let revision: Int64?
-        /// Why the node did not say whose key it has; nil if it did.
+        /// Why the key could not be read from this node; nil on success.
         public let failure: Redlock.NodeVote?
         /// Whether the failure is a value that is too long to be read.
         package let isValueTooLong: Bool
     }
 
-    /// What was asked for.
+    /// The resource that was queried.
     public let resource: Redlock.Resource
-    /// What the nodes say together.
+    /// The state of the lock across all nodes.
     public let state: State
     /// The holder; in the states `leftover`, `split` and `unclear`, the client with keys on most nodes.
     public let owner: Owner?
-    /// The holders: several if the lock is for readers or has permits, and at most 256. Empty if the lock is not held.
+    /// The holders: up to 256 for shared locks and semaphores. Empty if the lock is not held.
     public let holders: [Owner]
-    /// The number of all holders.
+    /// The total number of holders, including any that ``holders`` omits.
     public let holderCount: Int
-    /// The requests that wait, in the order in which they get the lock: the first of each process, and at most 64. Empty on stores
+    /// The waiting requests, in queue order: the first of each process, and at most 64. Empty on stores
     /// other than Redis and Valkey.
     public let waiters: [Waiter]
-    /// What the nodes have keys of; `exclusive` if they have none.
+    /// The kind of lock stored on the nodes; `exclusive` if no node has a key.
     public let kind: Kind
-    /// The number of permits that the latest client has named; nil unless the resource is a semaphore.
+    /// The number of permits that the most recent client specified; nil unless the resource is a semaphore.
     public let permits: Int?
     /// How many nodes have a key of ``owner``.
     package let keys: Int
     /// How long this state lasts if no client does anything; holders renew their leases. Nil in the states `free` and `unclear`,
     /// and if keys have no expiry.
     ///
-    /// - `held`: until a quorum of keys is gone. The holder's own validity ends a little earlier.
+    /// - `held`: until fewer than a quorum of nodes have the key. The holder's own validity ends a little earlier.
     /// - `split`: until somebody can acquire the lock.
-    /// - `reserved`: until the first request is passed over, unless that renews its place.
+    /// - `reserved`: until the first waiter loses its place in the queue, unless it renews that place.
     /// - `leftover`: until the last key of ``owner`` is gone.
     public let remaining: Duration?
     /// Whether new readers are refused because a writer waits, or a request for a permit.
     package let hasWaitingWriter: Bool
-    /// Each node, in the order of the list.
+    /// The state on each node, in the order of the node list.
     public let nodes: [Node]
 
-    /// The highest fencing token that a node accepted; nil for none.
+    /// The highest fencing token that a node accepted; nil if there is none.
     public var fencingToken: Int64? { nodes.compactMap(\.fencingToken).max() }
     /// How many nodes said whose key they have.
     package var answers: Int { nodes.count { $0.failure == nil } }
@@ -197,7 +197,7 @@ extension LockStatus.Owner {
         case .lock(let ownerID, let label):
             self.init(id: ownerID.description, name: label, isForeign: false)
         case .other(let bytes): self.init(id: StoredValue.cut(bytes), name: "", isForeign: true)
-        case .sharedHolders, .reserved: preconditionFailure("it has not one owner")
+        case .sharedHolders, .reserved: preconditionFailure("the value has no single owner")
         }
     }
 }
@@ -239,7 +239,7 @@ extension LockStatus.Owner: CustomStringConvertible {
 }
 
 extension LockStatus.Waiter: CustomStringConvertible {
-    /// The name, and what is unusual about the request: `web-3 pid=4711 (reader)`.
+    /// The client's name, marked if the request is for a shared lock: `web-3 pid=4711 (reader)`.
     public var description: String {
         (name.isEmpty ? "an unnamed client" : name.printable) + (kind == .shared ? " (reader)" : "")
     }
@@ -256,17 +256,17 @@ extension LockStatus: CustomStringConvertible {
             "'\(resource)' is held by \(who), \(time ?? "with no expiry"), on \(someNodes)"
                 + (hasWaitingWriter ? "; a writer is waiting, so new readers are refused" : "")
         case .reserved:
-            "nobody holds '\(resource)'; it is reserved for \(waiters.first?.description ?? "a client that waits")"
+            "nobody holds '\(resource)'; it is reserved for \(waiters.first?.description ?? "a waiting client")"
         case .free: "'\(resource)' is free"
         case .leftover:
-            "'\(resource)' is free; \(someNodes) have a key of \(who), whose attempt is under way or has died; "
-                + (remaining.map { "it expires in \(Self.seconds($0))" } ?? "it has no expiry")
+            "'\(resource)' is free; \(someNodes) have a key of \(who), whose attempt is in progress or was abandoned; "
+                + (remaining.map { "the key expires in \(Self.seconds($0))" } ?? "the key has no expiry")
         case .split:
             "nobody holds '\(resource)', and \(kind == .exclusive ? "nobody can" : "some clients cannot") acquire it "
-                + (remaining.map { "for \(Self.seconds($0))" } ?? "until somebody deletes keys")
-                + ": several attempts share the nodes"
+                + (remaining.map { "for \(Self.seconds($0))" } ?? "until the keys are deleted")
+                + ": the nodes are split between several attempts"
         default:
-            "it is not known who holds '\(resource)': \(answers) of \(nodes.count) nodes answered"
+            "cannot determine who holds '\(resource)': \(answers) of \(nodes.count) nodes answered"
                 + (owner == nil ? "" : "; \(someNodes) have a key of \(who)")
         }
     }

@@ -22,12 +22,12 @@ package final class RecordEditor {
         }
         do {
             guard case .connected(let handshake) = try Self.nextEvent(of: link) else {
-                throw Failure(description: "it sent an unexpected reply")
+                throw Failure(description: "the server sent an unexpected reply")
             }
             switch handshake.primary {
             case .failure(let error): throw Failure(description: error.text)
             case .success(let facts) where facts.clock == nil:
-                throw Failure(description: facts.hidden ?? "its record cannot be read")
+                throw Failure(description: facts.hidden ?? "the node record cannot be read")
             case .success(let facts): self.facts = facts
             }
         } catch {
@@ -60,7 +60,7 @@ package final class RecordEditor {
             if case .failed(let error) = answers.first { throw Failure(description: error.text) }
         default: break
         }
-        throw Failure(description: "a client has just changed its record; try again")
+        throw Failure(description: "a client has just changed the node record; try again")
     }
 
     private static func nextEvent(of link: BlockingLink) throws -> LinkEvent {
@@ -70,6 +70,6 @@ package final class RecordEditor {
             if case .handshakeError = event { continue }
             return event
         }
-        throw Failure(description: "it did not answer within \(timeout.secondsRoundedUp) s")
+        throw Failure(description: "the server did not answer within \(timeout.secondsRoundedUp) s")
     }
 }

@@ -6,10 +6,10 @@ extension Redlock {
     /// Most resources that one call of ``statuses(of:)`` takes.
     package static let resourcesPerStatus = 1_000
 
-    /// Asks all nodes who holds a lock. It changes no lock, and needs permission to read. On Redis that includes `INFO`, unless the
+    /// Asks all nodes who holds a lock. The call changes no lock and needs read permission. On Redis that includes `INFO`, unless the
     /// quarantine is off.
     ///
-    /// It takes one round trip to the slowest node, at most the node timeout, once connected. A node that does not answer is a ``LockStatus/Node``
+    /// Once connected, the call takes one round trip to the slowest node, up to the node timeout. A node that does not answer is reported as a ``LockStatus/Node``
     /// with a failure.
     ///
     /// ```swift
@@ -17,7 +17,7 @@ extension Redlock {
     /// // 'invoice:42' is held by web-3 (pid 4711), owner 9f86d081884c, for another 7.2 s, on 5 of 5 nodes
     /// ```
     ///
-    /// - Throws: `RedlockError` with the code `invalidArgument` if the name is empty, too long or reserved, or if several are given.
+    /// - Throws: `RedlockError` with the code `invalidArgument` if the name is empty, too long or reserved, or if several names are given.
     public func status(of resource: some ResourceConvertible) async throws(RedlockError) -> LockStatus {
         try await statuses(of: [resource.lockResource])[0]
     }
@@ -32,7 +32,7 @@ extension Redlock {
         guard resources.count <= Self.resourcesPerStatus else {
             throw RedlockError(
                 .invalidArgument,
-                "\(resources.count) resources are too many; ask for at most \(Self.resourcesPerStatus)")
+                "too many resources (\(resources.count)); ask for at most \(Self.resourcesPerStatus)")
         }
         return zip(resources, await readKeys(at: try resources.map(configuration.key), endingAtQuorum: endingAtQuorum))
             .map { resource, reports in
@@ -47,21 +47,21 @@ extension Redlock {
     /// How many digits of an owner ID ``breakLock(_:ownerID:ifHolder:)`` takes.
     private static let ownerIDDigits = 8...40
 
-    /// Takes a lock away from a holder that does not release it. For operators, when nobody can stop the holder.
+    /// Forcibly releases another holder's lock. Intended for operators, when the holder cannot be stopped.
     ///
-    /// It deletes the key on each node where it still holds this owner ID, so it never ends the lease of a successor.
-    /// Clients that wait are woken. **The holder learns of it at its next renewal**, up to 5 s later, and may work beside the next
-    /// holder until then. Without automatic renewal, it learns of it only when it extends or releases the lease.
+    /// The key is deleted only on nodes where it still has this owner ID, so a later holder is never affected.
+    /// Waiting clients are woken. **The holder notices only at its next renewal**, up to 5 s later, and may overlap with the next
+    /// holder until then. Without automatic renewal, the holder notices only when it extends or releases the lease.
     ///
-    /// It also removes one reader or one holder of a permit, and ends a minimum hold.
+    /// This method can also remove one reader or permit holder, or end a minimum hold.
     ///
     /// - Parameters:
     ///   - resource: The name of the lock, or several that are locked together.
-    ///   - digits: The owner ID of the lease, as ``status(of:)`` has it, or at least its first 8 digits.
-    ///   - holder: If it is given, the lock is only taken away if the holder's name contains this text. Not empty.
+    ///   - digits: The owner ID of the lease, as reported by ``status(of:)``, or at least its first 8 digits.
+    ///   - holder: If given, the lock is broken only if the holder's name contains this text. Must not be empty.
     /// - Returns: How many nodes deleted the key; 0 if no node that answered has a key with this owner ID. Nodes that cannot be reached
     ///   now delete it when this client next connects to them.
-    /// - Throws: `RedlockError` with the code `heldByAnother` if the holder has another name, or with `invalidArgument` if the
+    /// - Throws: `RedlockError` with the code `heldByAnother` if the holder's name does not match, or with `invalidArgument` if the
     ///   resource, the owner ID or the holder is invalid, or if several owner IDs on the nodes begin with these digits.
     public func breakLock(
         _ resource: some ResourceConvertible, ownerID digits: String, ifHolder holder: String? = nil
@@ -72,7 +72,7 @@ extension Redlock {
         else {
             throw RedlockError(
                 .invalidArgument,
-                "the owner ID has \(Self.ownerIDDigits.lowerBound) to \(Self.ownerIDDigits.upperBound) digits, 0 to 9 and a to f",
+                "the owner ID must have \(Self.ownerIDDigits.lowerBound) to \(Self.ownerIDDigits.upperBound) digits, 0 to 9 and a to f",
                 resource: resource)
         }
         guard holder?.isEmpty != true else {

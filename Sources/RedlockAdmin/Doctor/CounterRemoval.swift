@@ -34,7 +34,7 @@ package struct CounterRemoval: Sendable {
         package var lowWaterMark: Int64 = 0
         package var counters: Int64 = 0
         package var deleted: Int64 = 0
-        /// The number of counters that no clock can have proposed. They are kept.
+        /// The number of counters that are too large to be a timestamp. They are kept.
         package var implausible: Int64 = 0
         /// The number of keys that end like the key of a fencing counter, but hold no number or cannot be read by the
         /// user. They are kept.
@@ -56,7 +56,7 @@ package struct CounterRemoval: Sendable {
         var report = Report()
         do throws(ProbeFailure) {
             let (locations, missing) = try Location.all(of: address, keySpaces: keySpaces, until: deadline)
-            if !missing.isEmpty { report.failure = "the partitions \(missing) have no primary that answers" }
+            if !missing.isEmpty { report.failure = "partitions \(missing) have no reachable primary" }
             for location in locations where report.failure == nil {
                 var connection = try Probe.connect(location.server, until: deadline, expecting: .keys)
                 try Probe.signIn(location.server, connection: &connection)
@@ -102,7 +102,7 @@ package struct CounterRemoval: Sendable {
         guard case .list(let elements) = reply, elements.count == 5, case .text(let text) = elements[0],
             let lowWaterMark = Int64(text)
         else {
-            report.failure = if case .error(let text) = reply { text } else { "no answer to the command" }
+            report.failure = if case .error(let text) = reply { text } else { "unexpected reply to EVAL" }
             return
         }
         let counts = elements[1...].map {

@@ -21,7 +21,7 @@ package final class Examination: Sendable {
     /// - Parameters:
     ///   - tls: The TLS files for all nodes.
     ///   - key: A key that no client uses, for the trials of the permissions.
-    ///   - makeLinks: Makes the links to nodes of other stores than Redis.
+    ///   - makeLinks: Makes the links to SQL and etcd nodes.
     ///   - timeout: How long each node may take for all of its answers. All nodes are asked at the same time.
     package init(
         _ urls: [String], replacing old: [String]?, tls: TLSSettings = TLSSettings(), key: [UInt8],
@@ -58,7 +58,7 @@ package final class Examination: Sendable {
             throw OutOfResources(description: error.description)
         }
         for case .failure(.connection(.noDescriptor(let text))) in found {
-            throw OutOfResources(description: "the system refuses another descriptor: \(text)")
+            throw OutOfResources(description: "cannot open a file descriptor: \(text)")
         }
         return zip(addresses, found).map { address, outcome in
             var report = NodeReport(node: address.description, host: address.host, outcome: outcome)

@@ -36,7 +36,7 @@ package struct Finding: Hashable, Sendable {
         case slow, slowForTimeout, busy, clockOff, clockUnclear
         // The permissions of the lock's user.
         case permissionsMissing, permissionsWanted, otherNames
-        // What another store than Redis remarks about itself.
+        // Warnings that a SQL or etcd node reports about itself.
         case storeRemark
         // The access of other clients.
         case passwordNotNeeded, noPassword

@@ -9,8 +9,8 @@ extension NodeFindings {
         case .withoutPassword:
             return [
                 Finding(
-                    .warning, code: .passwordNotNeeded, seen: "it accepts clients without a password",
-                    risk: "The password of the URL protects nothing. " + risk,
+                    .warning, code: .passwordNotNeeded, seen: "the server accepts clients without a password",
+                    risk: "The password in the URL protects nothing. " + risk,
                     change:
                         "Disable the default user (`user default off`), or set a password for that user (`requirepass`)."
                 )
@@ -21,7 +21,7 @@ extension NodeFindings {
             guard host != NodeReport.thisMachine else { return [] }
             return [
                 Finding(
-                    .note, code: .noPassword, seen: "it requires no password", risk: risk,
+                    .note, code: .noPassword, seen: "the server requires no password", risk: risk,
                     change:
                         "Create a user for the lock, and disable the default user (docs/operations/checklist.md#access)."
                 )

@@ -5,15 +5,15 @@ extension NodeFindings {
     static func failover(of topology: TopologyReport, replicas: Int64? = nil, expected: Expectations) -> Finding {
         guard replicas != 0 else {
             return Finding(
-                .warning, code: .noReplica, seen: "its primary has no replica",
+                .warning, code: .noReplica, seen: "the primary has no replica",
                 risk: "If the primary fails, there is no failover, and all locks stop.", change: "Attach a replica.")
         }
         let setting = topology.shards == nil ? "down-after-milliseconds" : "cluster-node-timeout"
         guard let detection = topology.detectionTime else {
             return Finding(
-                .note, code: .failoverTime, seen: "its failover time is unknown, because `\(setting)` cannot be read",
+                .note, code: .failoverTime, seen: "the failover time is unknown, because `\(setting)` cannot be read",
                 risk: "A lock with the default TTL of 30 s survives a failover of about 20 s.",
-                change: "If a failover takes longer, raise the TTL to one and a half times that.")
+                change: "If a failover takes longer, raise the TTL to 1.5 times the failover time.")
         }
         // A cluster pings a member after half of its timeout, and counts from there. The election takes a few seconds more.
         let duration = topology.shards == nil ? detection + .seconds(5) : detection + detection / 2 + .seconds(3)
@@ -29,7 +29,7 @@ extension NodeFindings {
             .warning, code: .slowFailover, seen: seen,
             risk: "Holders with a TTL of \(expected.ttl.secondsText) lose their locks, and are stopped.",
             change:
-                "Use a TTL of \(ttl.secondsText) (--ttl \(ttl.secondsRoundedUp)s); a dead holder then blocks for that long. "
+                "Use a TTL of \(ttl.secondsText) (--ttl \(ttl.secondsRoundedUp)s); a crashed holder then blocks others that long. "
                 + "Or lower `\(setting)`: 10000 suits the default TTL.")
     }
 

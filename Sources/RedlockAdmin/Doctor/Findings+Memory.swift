@@ -10,9 +10,9 @@ extension NodeFindings {
         guard !expected.policy.quarantines else {
             return [
                 Finding(
-                    .note, code: .forgetsRuns, seen: "it is not known to keep every write through a crash",
+                    .note, code: .forgetsRuns, seen: "durable persistence could not be verified",
                     risk:
-                        "Locks are safe, but a job's record can be lost. A run that has succeeded can then run again.",
+                        "Locks are safe, but a crash can lose a job's record. A run that has succeeded can then run again.",
                     change:
                         "Make jobs idempotent, or set `appendonly yes`, `appendfsync always` and `no-appendfsync-on-rewrite no`, which slows all writes."
                 )
@@ -21,9 +21,9 @@ extension NodeFindings {
         return [
             Finding(
                 .warning, code: .notDurable,
-                seen: "it is not known to keep every write, and the quarantine is off",
+                seen: "durable persistence could not be verified, and the quarantine is off",
                 risk:
-                    "After a restart, it grants locks that other clients still hold, and a job that has succeeded can run again.",
+                    "After a restart, the server can grant locks that other clients still hold, and a job that has succeeded can run again.",
                 change:
                     "Leave the quarantine on. Or set `appendonly yes`, `appendfsync always` and `no-appendfsync-on-rewrite no`."
             )
@@ -39,8 +39,8 @@ extension NodeFindings {
         if let permission = server.missingPermission {
             return [
                 Finding(
-                    .problem, code: .unidentified, seen: "this user cannot detect its restarts and failovers",
-                    risk: "Clients refuse it.", change: "Add \(permission) to the user's ACL.", costsVote: true)
+                    .problem, code: .unidentified, seen: "this user cannot detect restarts and failovers",
+                    risk: "Clients refuse this node.", change: "Add \(permission) to the user's ACL.", costsVote: true)
             ]
         }
         var findings: [Finding] = []
@@ -52,11 +52,11 @@ extension NodeFindings {
                 Finding(
                     .note, code: .inQuarantine,
                     seen: isNew
-                        ? "it is new, or has restarted without data"
-                        : "it may have lost locks in a failover, a restart or a restore",
+                        ? "the server is new, or has restarted without data"
+                        : "the server may have lost locks in a failover, a restart or a restore",
                     risk: server.hasRecord
                         ? "New jobs wait for up to \(left). Holders keep their locks."
-                        : "New jobs wait for up to \(left) after the first client has connected. The doctor does not start that time.",
+                        : "New jobs wait for up to \(left) after the first client has connected. Running the doctor does not start the quarantine.",
                     change: server.hasRecord || isNew
                         ? "Nothing. The quarantine ends by itself."
                         : "To begin the quarantine now, take any lock on these nodes: redlock run any -- true"))
@@ -65,11 +65,13 @@ extension NodeFindings {
             findings.append(
                 Finding(
                     .unknown, code: .unidentified,
-                    seen: "it does not show everything that the quarantine needs (\(hidden))",
+                    seen: "the server hides information that the quarantine needs (\(hidden))",
                     risk:
                         "Without run_id and role, clients do not notice a failover or a restart that keeps the record and loses locks. "
                         + "Without TIME or the key \(NodeRecord.name), each process may wait for a whole quarantine.",
-                    change: "Grant what is denied, and check --key-prefix. If a proxy answers, name the server itself.")
+                    change:
+                        "Grant the missing permissions, and check --key-prefix. If this is a proxy, connect directly to the server."
+                )
             )
         }
         return findings
@@ -85,17 +87,18 @@ extension NodeFindings {
         case ("noeviction", _): return nil
         case (nil, _):
             return Finding(
-                .unknown, code: .evictionUnknown, seen: "it does not show whether it evicts keys when memory is full",
+                .unknown, code: .evictionUnknown, seen: "the eviction policy could not be read",
                 risk: risk,
                 change: "Check in the service's settings that the eviction policy is `noeviction`.")
         case (let policy?, 0):
             return Finding(
-                .note, code: .wouldEvict, seen: "its eviction policy is \(policy), but maxmemory is not set",
+                .note, code: .wouldEvict, seen: "the eviction policy is \(policy), but maxmemory is not set",
                 risk: "If maxmemory is ever set, locks may be deleted while they are held.", change: change)
         case (let policy?, let limit):
             return Finding(
                 .warning, code: .evicts,
-                seen: "it evicts keys when memory is full (\(policy), at \(limit?.bytes ?? "an unknown limit"))",
+                seen:
+                    "the server evicts keys when memory is full (\(policy), at \(limit?.bytes ?? "an unknown limit"))",
                 risk: risk,
                 change: change)
         }
@@ -112,10 +115,10 @@ extension NodeFindings {
                 Finding(
                     .warning, code: .evicted,
                     seen:
-                        "it has evicted \(evicted == 1 ? "a key" : "\(evicted) keys") since the start, because "
+                        "the server has evicted \(evicted == 1 ? "a key" : "\(evicted) keys") since startup, because "
                         + "memory was full",
                     risk: "Locks may have been among them.",
-                    change: "Give it more memory, or use it only for the lock. Set `maxmemory-policy "
+                    change: "Give the server more memory, or use it only for locks. Set `maxmemory-policy "
                         + "noeviction`."
                 ))
         }
@@ -125,10 +128,10 @@ extension NodeFindings {
             findings.append(
                 Finding(
                     .warning, code: .memoryNearlyFull,
-                    seen: "it uses \((Double(used) / Double(limit)).percent) of its "
+                    seen: "the server uses \((Double(used) / Double(limit)).percent) of its "
                         + "\(limit.bytes)",
                     risk:
-                        "When memory is full, it refuses locks (OOM) or evicts keys, depending on the "
+                        "When memory is full, the server refuses locks (OOM) or evicts keys, depending on the "
                         + "policy.",
                     change: "Raise `maxmemory`, or find out what uses the memory (redis-cli --bigkeys)."))
         }
@@ -145,18 +148,18 @@ extension NodeFindings {
             switch refusal.prefix(while: { $0 != " " }) {
             case "OOM": "Raise `maxmemory`, or find out what uses the memory (redis-cli --bigkeys)."
             case "MISCONF":
-                "Check its log and its disk: a snapshot or the append-only file cannot be "
+                "Check the server's log and disk: a snapshot or the append-only file cannot be "
                     + "written. To switch snapshots off, set `save \"\"`."
             case "ASK":
-                "Its hash slot is being moved, and holders can still renew. If the move was interrupted: redis-cli --cluster fix"
+                "The hash slot is being moved; holders can still renew. If the move was interrupted: redis-cli --cluster fix"
             case "NOREPLICAS": "Attach a replica, or lower `min-replicas-to-write`."
-            default: "Check its log."
+            default: "Check the server log."
             }
         return [
             Finding(
-                .problem, code: .refusesWrites, seen: "it refuses to set a key (\(refusal))",
+                .problem, code: .refusesWrites, seen: "the server rejects writes (\(refusal))",
                 risk:
-                    "Its vote does not count until it accepts keys again.",
+                    "Its vote does not count until it accepts writes again.",
                 change: change,
                 costsVote: true)
         ]

@@ -14,35 +14,35 @@ extension NodeFindings {
         switch failure {
         case .connection(.name(let text)):
             return finding(
-                .nameUnknown, "its host name cannot be resolved (\(text))",
+                .nameUnknown, "the host name cannot be resolved (\(text))",
                 "Correct the name, or check the DNS.")
         case .lookUpTimedOut:
             return finding(
-                .nameUnknown, "its host name was not resolved within \(time)", "Check the DNS.")
+                .nameUnknown, "the host name lookup timed out after \(time)", "Check the DNS.")
         case .connection(.refused):
             return finding(
-                .refused, "it refuses the connection",
-                "Check that the server runs and listens on "
+                .refused, "the server refuses the connection",
+                "Check that the server is running and listening on "
                     + "this address and port (`bind`, `port`).")
         case .connection(.unreachable(let text)), .connection(.noDescriptor(let text)):
             return finding(
-                .unreachable, "it cannot be reached (\(text))",
+                .unreachable, "the server cannot be reached (\(text))",
                 "Check the network, or the path of the socket.")
         case .connection(.connectTimedOut):
             return finding(
-                .timedOut, "there was no connection within \(time)",
-                "Check that its machine runs, and that no firewall drops the packets.")
+                .timedOut, "the connection attempt timed out after \(time)",
+                "Check that the host is up, and that no firewall drops the packets.")
         case .connection(.answerTimedOut):
             return finding(
-                .hung, "it accepts connections but does not answer within \(time)",
+                .hung, "the server accepts connections but does not answer within \(time)",
                 "Check whether the process is stopped, or busy with one long command (SLOWLOG GET).",
                 "Its vote does not count. "
-                    + "When it wakes, it may still run commands that it has received."
+                    + "When the server resumes, it may still run commands that it has received."
             )
         case .connection(.ended(let text)):
             return finding(
-                .connectionLost, "the connection ended before it answered (\(text))",
-                "Check its log.")
+                .connectionLost, "the connection closed before the server answered (\(text))",
+                "Check the server log.")
         case .connection(.notRedis(let text)):
             return finding(
                 .notRedis, "the server does not speak the Redis protocol (\(text))",
@@ -51,36 +51,36 @@ extension NodeFindings {
             return tls(failure)
         case .speaksTLS:
             return finding(
-                .tlsNeeded, "this port speaks TLS, and the URL is for plain connections",
+                .tlsNeeded, "this port requires TLS, but the URL does not enable it",
                 "Write rediss:// (this program needs to be built with TLS), or give the plain port.")
         case .turnedAway(let text):
             return finding(
-                .turnedAway, "it refuses this client (\(text))",
+                .turnedAway, "the server refuses this client (\(text))",
                 "For protected mode, create users with passwords and set `user default off`. For too many clients, "
                     + "raise `maxclients`."
             )
         case .givesNoLocks(let text):
             return finding(
-                .turnedAway, "it refuses this client (\(text))",
+                .turnedAway, "the server refuses this client (\(text))",
                 "Check the URL and the user's permissions. docs/stores.md and docs/operations/topologies.md list them.")
         case .noPrimary(let text):
             return finding(
-                .noPrimary, "it has no primary that serves this client (\(text))",
-                "Check the URL, and the servers that are named here. During a failover, wait.")
+                .noPrimary, "no usable primary was found (\(text))",
+                "Check the URL, and the servers listed above. During a failover, wait.")
         case .limitedProxy:
             return finding(
                 .proxy,
-                "it answers PING and closes the connection at INFO, as twemproxy does",
+                "the server answers PING but closes the connection on INFO, as twemproxy does",
                 "Locks do not work through such a proxy. Give the address of a server behind it.")
         case .signIn(let text):
             return finding(
-                .signIn, "it refuses the credentials (\(text))",
-                "Correct user and password in the URL (redis://user:password@host), in the password file, "
+                .signIn, "authentication failed (\(text))",
+                "Correct the user and password in the URL (redis://user:password@host), in the password file, "
                     + "or on the node (ACL SETUSER)."
             )
         case .database(let text):
             return finding(
-                .database, "the database in its URL cannot be selected (\(text))",
+                .database, "the database in the URL cannot be selected (\(text))",
                 "Remove the database from the URL, raise `databases`, or grant +select.")
         }
     }

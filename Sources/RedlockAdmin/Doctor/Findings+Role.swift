@@ -8,7 +8,7 @@ extension NodeFindings {
         case .sentinel:
             return [
                 Finding(
-                    .problem, code: .sentinel, seen: "it is a Sentinel, not a server",
+                    .problem, code: .sentinel, seen: "this is a Sentinel, not a server",
                     risk: "It stores no keys, so its vote does not count.",
                     change:
                         "Name all Sentinels and the primary in one URL: redis+sentinel://a:26379,b:26379,c:26379/NAME",
@@ -19,13 +19,13 @@ extension NodeFindings {
         if server.isReplica == true {
             return [
                 Finding(
-                    .problem, code: .replica, seen: "it is a replica",
-                    risk: "It refuses writes (READONLY).",
+                    .problem, code: .replica, seen: "the server is a replica",
+                    risk: "Replicas reject writes (READONLY).",
                     change: "Give the address of the primary.", costsVote: true)
             ]
         }
         guard let replicas = server.replicas, replicas > 0 else { return [] }
-        let seen = "it has \(replicas == 1 ? "a replica" : "\(replicas) replicas")"
+        let seen = "the server has \(replicas == 1 ? "a replica" : "\(replicas) replicas")"
         guard expected.policy.quarantines else {
             return [
                 Finding(
@@ -58,7 +58,8 @@ extension NodeFindings {
         let event = topology.shards == nil ? "a failover" : "a failover or a move of the hash slot"
         var findings = [
             Finding(
-                .note, code: .topology, seen: "it is \(kind), with the locks on \(entries.joined(separator: ", "))",
+                .note, code: .topology,
+                seen: "this node is \(kind), with the locks on \(entries.joined(separator: ", "))",
                 risk: expected.policy.quarantines
                     ? "After \(event), requests wait for \(times.request.secondsText), and jobs for \(times.job.secondsText)."
                     : "With the quarantine off, \(event) can give a lock two holders.",
@@ -70,7 +71,7 @@ extension NodeFindings {
             findings.append(
                 Finding(
                     .warning, code: .partlyDown,
-                    seen: "\(topology.silentSentinels) of its Sentinels cannot be reached by the others",
+                    seen: "\(topology.silentSentinels) of the Sentinels cannot be reached by the others",
                     risk: "Without half of the Sentinels, no client can connect, and no failover is possible.",
                     change: "Start the missing Sentinels."))
         }
@@ -78,7 +79,7 @@ extension NodeFindings {
             findings.append(
                 Finding(
                     .warning, code: .partlyDown,
-                    seen: "the partitions \(topology.missing) have no primary that answers",
+                    seen: "partitions \(topology.missing) have no reachable primary",
                     risk: "Their locks are neither granted nor renewed.",
                     change: "Check their shards: redis-cli --cluster check"))
         }
@@ -91,11 +92,11 @@ extension NodeFindings {
         else { return [] }
         return [
             Finding(
-                .warning, code: .oldVersion, seen: "it is \(version.text)",
+                .warning, code: .oldVersion, seen: "the server runs \(version.text)",
                 risk:
-                    "It is older than the versions that the lock is tested with, and has no "
-                    + "users with separate permissions.",
-                change: "Upgrade it to 7 or later, one node at a time.")
+                    "This version is older than any that Redlock is tested with, and has no "
+                    + "ACL users.",
+                change: "Upgrade to Redis 7 or later, one node at a time.")
         ]
     }
 
@@ -115,17 +116,17 @@ extension NodeFindings {
         return switch notReady.cause {
         case .loading:
             finding(
-                .loading, "it is not ready (\(reason))",
-                "Wait. Its log shows the progress.")
+                .loading, "the server is not ready (\(reason))",
+                "Wait. The server log shows the progress.")
         case .script:
             finding(
-                .scriptRuns, "a script blocks it (\(reason))",
+                .scriptRuns, "a script is blocking the server (\(reason))",
                 "Wait until the script ends. If the script has written nothing yet, SCRIPT KILL or FUNCTION KILL "
                     + "ends the script. SLOWLOG GET shows the script afterwards.")
         case .other:
             finding(
-                .notServing, "it does not serve at the moment (\(reason))",
-                "Check what answers at this address, and its log.")
+                .notServing, "the server is currently unavailable (\(reason))",
+                "Check which service listens on this address, and read its log.")
         }
     }
 }

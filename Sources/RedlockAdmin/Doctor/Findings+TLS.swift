@@ -28,7 +28,7 @@ extension NodeFindings {
         guard let port = server.security?.plainPort else { return [] }
         return [
             Finding(
-                .note, code: .plainPort, seen: "it takes connections without TLS too, on port \(port)",
+                .note, code: .plainPort, seen: "the server also accepts connections without TLS, on port \(port)",
                 risk: "A client with a redis:// URL sends the password in clear text.",
                 change: "Set `port 0` when no client needs the plain port any more.")
         ]
@@ -38,7 +38,7 @@ extension NodeFindings {
     static func tls(_ failure: TLSFailure) -> Finding {
         func finding(_ code: Finding.Code, _ change: String) -> Finding {
             Finding(
-                .problem, code: code, seen: "there is no TLS connection (\(failure.description))",
+                .problem, code: code, seen: "the TLS connection failed (\(failure.description))",
                 risk: "Its vote does not count.", change: change, costsVote: true)
         }
         switch failure.kind {
@@ -50,7 +50,7 @@ extension NodeFindings {
         case .unknownAuthority:
             return finding(
                 .tlsAuthority,
-                "Prefer ca=FILE. With accept-any-certificate=unsafe, an attacker in the network can pose as the server."
+                "Prefer ca=FILE. With accept-any-certificate=unsafe, an attacker on the network can impersonate the server."
             )
         case .expired: return finding(.tlsExpired, "Renew the certificate.")
         case .notYetValid: return finding(.tlsExpired, "Check this machine's clock.")
@@ -63,7 +63,7 @@ extension NodeFindings {
                 .tlsFailed,
                 "Allow TLS 1.2 or 1.3 (`tls-protocols`). If the server requires a client certificate, give one.")
         case .settings: return finding(.tlsFailed, "Correct the TLS files.")
-        case .closed, .other: return finding(.tlsFailed, "Check its log.")
+        case .closed, .other: return finding(.tlsFailed, "Check the server log.")
         }
     }
 }

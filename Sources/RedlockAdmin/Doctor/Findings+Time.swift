@@ -12,7 +12,7 @@ extension NodeFindings {
             findings.append(
                 Finding(
                     .problem, code: .slowForTimeout,
-                    seen: "a round trip takes \(trip.median.text), and an attempt may take \(longestAttempt.text)",
+                    seen: "a round trip takes \(trip.median.text), and an attempt is limited to \(longestAttempt.text)",
                     risk: "Its votes arrive too late to count.", change: change, costsVote: true))
         } else if trip.longest >= timeout || trip.median * Expectations.roundTripsPerTimeout > timeout {
             findings.append(
@@ -24,17 +24,17 @@ extension NodeFindings {
                     change: change))
         }
         if let loop = server.loop, loop.share > Expectations.loopShare {
-            let span = loop.isRecent ? "now" : "on average since the start"
+            let span = loop.isRecent ? "now" : "on average since startup"
             findings.append(
                 Finding(
                     .warning, code: .busy,
                     seen:
-                        "its event loop is busy for \(loop.share.percent) of the "
+                        "the server's event loop is busy for \(loop.share.percent) of the "
                         + "time, \(span)",
-                    risk: "Commands wait for each other: votes arrive late, and renewals fail.",
+                    risk: "Commands queue up: votes arrive late, and renewals fail.",
                     change:
-                        "Find out what it does (SLOWLOG GET, INFO commandstats), and use separate nodes "
-                        + "for the lock."
+                        "Find the source of the load (SLOWLOG GET, INFO commandstats), and use separate nodes "
+                        + "for locks."
                 ))
         }
         return findings
@@ -49,12 +49,12 @@ extension NodeFindings {
             return [
                 Finding(
                     .warning, code: .clockOff,
-                    seen: "its clock is \(Nanoseconds(abs(clock.offset.count)).text) "
-                        + "\(clock.offset < .zero ? "behind" : "ahead of") ours (± \(clock.uncertainty.text))",
+                    seen: "the server's clock is \(Nanoseconds(abs(clock.offset.count)).text) "
+                        + "\(clock.offset < .zero ? "behind" : "ahead of") this machine's (± \(clock.uncertainty.text))",
                     risk:
-                        "If the clock is set forward, locks there end early. A step of more than 3 s also begins a quarantine.",
+                        "If the clock is set forward, locks on this node expire early. A step of more than 3 s also starts a quarantine.",
                     change:
-                        "Let NTP correct it by slewing (chronyd with `makestep 1 3`). Set "
+                        "Let NTP slew the clock (chronyd with `makestep 1 3`). Step "
                         + "it only while the node is stopped."
                 )
             ]
@@ -63,7 +63,7 @@ extension NodeFindings {
         return [
             Finding(
                 .note, code: .clockUnclear,
-                seen: "its clock cannot be compared with ours more precisely than "
+                seen: "the clock offset can only be measured to within "
                     + "± \(clock.uncertainty.text)",
                 risk: "A wrong clock would not be noticed.", change: "Run the doctor on a machine that is closer.")
         ]

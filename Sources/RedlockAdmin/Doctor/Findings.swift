@@ -25,8 +25,9 @@ package enum NodeFindings {
             findings.append(
                 Finding(
                     .note, code: .ignoredOptions,
-                    seen: "these options of its URL are ignored: \(report.ignoredOptions.enumeration)",
-                    risk: "They are meant for other clients.", change: "Nothing. `redlock help urls` lists ours."))
+                    seen: "these URL options are ignored: \(report.ignoredOptions.enumeration)",
+                    risk: "They are meant for other clients.",
+                    change: "Nothing. `redlock help urls` lists the supported options."))
         }
         for index in findings.indices { findings[index].nodes = [report.node] }
         return findings

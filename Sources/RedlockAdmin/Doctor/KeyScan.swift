@@ -30,7 +30,7 @@ struct KeyScan {
             case .list(let page) = parts[1]
         else {
             if case .error(let text) = reply { return .failure(Failure(reason: "SCAN: \(text)")) }
-            return .failure(Failure(reason: "no answer to SCAN"))
+            return .failure(Failure(reason: "unexpected reply to SCAN"))
         }
         if next != "0" { cursor = next }
         var keys: [[UInt8]] = []

@@ -130,7 +130,7 @@ package struct KeySearch: Sendable {
         var stepDeadline: Int64 { BootClock.nanoseconds + stepTimeout.count }
         do throws(ProbeFailure) {
             let (locations, missing) = try Location.all(of: address, keySpaces: keySpaces, until: stepDeadline)
-            if !missing.isEmpty { result.failure = "the partitions \(missing) have no primary that answers" }
+            if !missing.isEmpty { result.failure = "partitions \(missing) have no reachable primary" }
             for location in locations {
                 var connection = try Probe.connect(location.server, until: stepDeadline, expecting: .keys)
                 try Probe.signIn(location.server, connection: &connection)
@@ -147,7 +147,7 @@ package struct KeySearch: Sendable {
                 // A key that does not exist is redirected while its slot is being moved.
                 let absent = ["GET"].words + [location.keys.record + ":absent".utf8]
                 if location.keys.isOnCluster, try Probe.ask([absent], connection: &connection)[0].showsCluster {
-                    result.failure = "its hash slot is being moved"
+                    result.failure = "the hash slot is being moved"
                 }
             }
         } catch {

@@ -55,7 +55,8 @@ package struct Location: Sendable {
             return
         }
         throw node.topology == .single
-            ? .connection(.answerTimedOut) : .noPrimary("too few of \(node) answer, or the primary hangs")
+            ? .connection(.answerTimedOut)
+            : .noPrimary("too few members of \(node) responded, or the primary is not responding")
     }
 }
 

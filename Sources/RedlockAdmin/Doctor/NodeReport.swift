@@ -102,7 +102,7 @@ package struct ServerReport: Sendable {
         }
     }
 
-    /// What kind of server it is. For other stores than Redis, most facts below are unknown.
+    /// What kind of server it is. For SQL and etcd, most facts below are unknown.
     package var store = Store.redis
     package var version: Version?
     package var mode: Mode?
@@ -114,7 +114,7 @@ package struct ServerReport: Sendable {
     package var needsReplicas = false
     /// The same for two names of one server, and for members of one cluster that share their keys.
     package var runID: String?
-    /// What another store than Redis remarks about itself.
+    /// Warnings that a SQL or etcd node reports about itself.
     package var remarks: [NodeFacts.Remark] = []
     package var uptime: Nanoseconds?
     /// Why the server is not ready; nil if it is ready.

@@ -34,15 +34,15 @@ package struct Permission: Hashable, Sendable {
             trial: ["PING"]),
         Permission(
             "+client|setname", need: .optional, use: "name a connection",
-            loss: "CLIENT LIST does not say whose connections it has. Each connection adds an entry to ACL LOG.",
+            loss: "CLIENT LIST shows no client names. Each connection adds an entry to ACL LOG.",
             trial: ["CLIENT", "SETNAME", "redlock-doctor"]),
         Permission(
-            "+info", need: .feature, use: "ask for the server's state",
+            "+info", need: .feature, use: "read the server's state",
             loss: "Clients cannot detect restarts and failovers.", trial: ["INFO", "server"]),
         Permission(
             "+time", need: .feature, use: "read the clock",
             loss:
-                "If the clock jumps and ends locks early, clients do not notice. Clients share no quarantine. Waiters can starve, and readers and permits fail.",
+                "If the clock jumps and locks expire early, clients do not notice. Each client runs its own quarantine. Waiters can starve, and readers and permits fail.",
             trial: ["TIME"]),
         // With XX, the command sets nothing.
         Permission(
@@ -63,22 +63,23 @@ package struct Permission: Hashable, Sendable {
             "+evalsha", need: .vote, use: "run a script by its digest", loss: failedVote,
             trial: ["EVALSHA", scriptDigest, "1", key]),
         Permission(
-            "+@sortedset", need: .feature, use: "keep the wait queues, and the readers and holders of permits",
-            loss: "Clients get locks in no order and can starve, and readers and permits fail.", trial: ["ZCARD", key]),
+            "+@sortedset", need: .feature, use: "store wait queues, readers and permit holders",
+            loss: "Clients get locks in arbitrary order and can starve, and readers and permits fail.",
+            trial: ["ZCARD", key]),
         Permission(
             "+publish", need: .feature, use: "notify a waiter", loss: byTheClock, trial: ["PUBLISH", channel, "0"]),
         // Subscribing must come last: between the next two commands, the server refuses other commands.
         Permission(
             "+subscribe", need: .feature, use: "subscribe to releases", loss: byTheClock, trial: ["SUBSCRIBE", channel]),
         Permission(
-            "+unsubscribe", need: .feature, use: "unsubscribe from them", loss: byTheClock,
+            "+unsubscribe", need: .feature, use: "unsubscribe from releases", loss: byTheClock,
             trial: ["UNSUBSCRIBE", channel]),
     ]
 
     private static let script = "return 0"
     private static let scriptDigest = "06d3d9b2060dd51343d5f19f0e531f15c507e3d1"
     private static let failedVote =
-        "Each command that it refuses counts as a failed vote."
+        "Each denied command counts as a failed vote."
     private static let oneByOne =
         "The scripts of busy clients read their keys one by one, which is slower, and each adds to ACL LOG."
     private static let byTheClock =

@@ -11,7 +11,7 @@ enum SetFindings {
             let seen =
                 isRedis ? "the same server (run_id \(runID.prefix(8))…)" : "one server, or members of one cluster"
             return Finding(
-                .problem, code: .sameServer, seen: "they are \(seen)",
+                .problem, code: .sameServer, seen: "these nodes are \(seen)",
                 risk:
                     "Its failure costs \(nodes.count) votes at once. In one database, only one of them can grant a lock.",
                 change: "Use a separate server for each node, each on its own machine.", nodes: nodes)
@@ -29,7 +29,7 @@ enum SetFindings {
             return Finding(
                 .note, code: .sameHost, seen: "\(all) nodes are on one host (\(host))",
                 risk: "If the host fails, nobody can acquire a lock.",
-                change: "Fine for a trial. In production, use machines that do not fail together.")
+                change: "Fine for testing. In production, use machines that fail independently.")
         }
     }
 
@@ -39,7 +39,7 @@ enum SetFindings {
             Finding(
                 .note, code: .evenNumber, seen: "the number of nodes is even (\(count))",
                 risk: "\(count) nodes tolerate no more failures than \(count - 1).",
-                change: "Remove one or add one: docs/operations/maintenance.md#changing-the-list-of-nodes")
+                change: "Add or remove a node: docs/operations/maintenance.md#changing-the-list-of-nodes")
         ]
     }
 
@@ -48,7 +48,7 @@ enum SetFindings {
         reports.filter { $0.server?.quarantine != nil }.map { report in
             Finding(
                 .warning, code: .recovering,
-                seen: "it is new or has lost data recently, and another node has no vote",
+                seen: "the server is new or has lost data recently, and another node cannot vote",
                 risk: "For \(expected.policy.times.recovery.secondsText) after the first client has connected, "
                     + "its grant does not count for new jobs. Requests and holders can use it.",
                 change: "Fix the other node, or wait.", nodes: [report.node])
@@ -65,7 +65,7 @@ enum SetFindings {
                 .warning, code: .shortQuarantine,
                 seen:
                     "the quarantine of jobs (\(quarantine.secondsText)) is too short for a TTL of \(expected.ttl.secondsText)",
-                risk: "After a restart or a failover, a job can start while a holder that is cut off is still running.",
+                risk: "After a restart or a failover, a job can start while a disconnected holder is still running.",
                 change:
                     "Use --quarantine \(needed.secondsRoundedUp)s in all clients; new locks then pause for that long. "
                     + "Or use the default quarantine, and a TTL of at most 60 s.")
@@ -93,8 +93,8 @@ enum SetFindings {
                 Finding(
                     .note, code: .noSpare, seen: "there is only one node\(list)",
                     risk:
-                        "While it is down, nobody can acquire a lock. Holders with the default TTL survive about 20 s of that.",
-                    change: "For more availability, use three or five nodes.")
+                        "While it is down, nobody can acquire a lock. Holders with the default TTL survive an outage of about 20 s.",
+                    change: "For higher availability, use three or five nodes.")
             ]
         }
         let down = nodes - voting
@@ -103,7 +103,7 @@ enum SetFindings {
                 .warning, code: .noSpare,
                 seen: down > 0 ? "\(down) of \(nodes) nodes\(list) cannot vote" : "both nodes\(list) are needed",
                 risk: "The next failure stops all locks.",
-                change: down > 0 ? "Fix the problems above." : "For more availability, use three or five nodes.")
+                change: down > 0 ? "Fix the problems above." : "For higher availability, use three or five nodes.")
         ]
     }
 
@@ -122,8 +122,8 @@ enum SetFindings {
             .warning, code: .ownClockOff,
             seen: "this machine's clock is \(Nanoseconds(abs(median.count)).text) "
                 + "\(median < .zero ? "ahead of" : "behind") the clocks of \(agree.count) nodes",
-            risk: "Locks do not depend on it, but fencing counters start from it, and logs cannot be compared.",
-            change: "Synchronize it with NTP.")
+            risk: "Locks do not depend on this clock, but fencing counters start from it, and logs cannot be compared.",
+            change: "Synchronize the clock with NTP.")
     }
 
     /// Groups of several nodes that share a property, in the order of their list.

@@ -6,7 +6,7 @@ internal import RedlockRedis
 /// Makes the links to the nodes of any store.
 package typealias LinkMaker = @Sendable ([NodeAddress], EventLoop) -> any NodeLinks
 
-/// What a node of another store than Redis says, over the same links as every client uses.
+/// What a SQL or etcd node says, over the same links as every client uses.
 struct StoreAnswers: Sendable {
     var store: Store
     var handshake: Handshake
@@ -16,7 +16,7 @@ struct StoreAnswers: Sendable {
 }
 
 extension Probe {
-    /// Asks a node of another store than Redis. It blocks, and checks nothing.
+    /// Asks a SQL or etcd node. It blocks, and checks nothing.
     static func ask(
         _ address: NodeAddress, by makeLinks: LinkMaker, until deadline: Int64
     ) throws(ProbeFailure) -> StoreAnswers {
@@ -63,7 +63,7 @@ extension Probe {
         guard Set(primaries.map(\.incarnation)).count > 1 else { return [] }
         return [
             NodeFacts.Remark(
-                seen: "several of its hosts accept writes",
+                seen: "several hosts of this node accept writes",
                 risk: "A new client that reaches only the former primary gets locks that others hold.",
                 change: "Stop the former primary, or make it a standby.")
         ]
@@ -97,14 +97,14 @@ extension ServerReport {
 }
 
 extension NodeFindings {
-    /// The findings about a node of another store than Redis.
+    /// The findings about a SQL or etcd node.
     static func store(_ server: ServerReport, expected: Expectations) -> [Finding] {
         var findings: [Finding] = []
         if server.isReplica == true {
             findings.append(
                 Finding(
-                    .problem, code: .replica, seen: "it is a replica",
-                    risk: "It takes no writes, so its vote does not count.",
+                    .problem, code: .replica, seen: "the server is a replica",
+                    risk: "It is read-only, so its vote does not count.",
                     change: "Give the address of the primary.",
                     costsVote: true))
         }

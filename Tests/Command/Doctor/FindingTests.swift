@@ -44,13 +44,13 @@ struct FindingTests {
         Case(.sentinel, .problem, costsVote: true, "Sentinel") {
             $0.server["redis_mode"] = nil; $0.server["server_mode"] = "sentinel"
         },
-        Case(.scriptRuns, .problem, costsVote: true, "a script blocks it (INFO: BUSY") {
+        Case(.scriptRuns, .problem, costsVote: true, "a script is blocking the server (INFO: BUSY") {
             $0.refusals["+info"] = "BUSY Redis is busy running a script."
         },
         Case(.loading, .problem, costsVote: true, "not ready (INFO: LOADING") {
             $0.refusals["+info"] = "LOADING Redis is loading the dataset in memory"
         },
-        Case(.notServing, .problem, costsVote: true, "does not serve at the moment (INFO: no upstream host)") {
+        Case(.notServing, .problem, costsVote: true, "is currently unavailable (INFO: no upstream host)") {
             $0.refusals["+info"] = "no upstream host"
         },
         Case(.unidentified, .unknown, "run_id") { ($0.server["run_id"], $0.record) = (nil, "unknown 1 empty 0") },
@@ -68,7 +68,7 @@ struct FindingTests {
             $0.refusals["+set"] = "OOM command not allowed when used memory > 'maxmemory'."
         },
         Case(.refusesWrites, .problem, costsVote: true, "MISCONF") { $0.refusals["+set"] = "MISCONF disk" },
-        Case(.slowForTimeout, .problem, costsVote: true, "an attempt may take 2.9 s") {
+        Case(.slowForTimeout, .problem, costsVote: true, "an attempt is limited to 2.9 s") {
             $0.roundTrips = [1_600_000, 90_000, 1_650_000]
         },
         Case(.slow, .warning, "650 ms at worst") { $0.roundTrips = [300, 650_000, 200] },
@@ -82,8 +82,8 @@ struct FindingTests {
             $0.stats = [:]
             $0.cpu = ["used_cpu_user_main_thread": "60000.5", "used_cpu_sys_main_thread": "9120"]
         },
-        Case(.clockOff, .warning, "5 s ahead of ours") { $0.clockOffset = 5_000_000 },
-        Case(.clockOff, .warning, "60 s behind ours") { $0.clockOffset = -60_000_500 },
+        Case(.clockOff, .warning, "5 s ahead of this machine's") { $0.clockOffset = 5_000_000 },
+        Case(.clockOff, .warning, "60 s behind this machine's") { $0.clockOffset = -60_000_500 },
         Case(.permissionsMissing, .problem, costsVote: true, "acquire (+set)") { $0.refusals["+set"] = noPermission },
         Case(.permissionsMissing, .problem, costsVote: true, "renew (+pexpire)") {
             $0.refusals["+pexpire"] = "ERR unknown command 'PEXPIRE', with args beginning with: "
@@ -104,7 +104,7 @@ struct FindingTests {
             $0.connectByTLS(server: 90)
             $0.plainPort = "6379"
         },
-        Case(.otherNames, .unknown, "a name that this check made up") {
+        Case(.otherNames, .unknown, "a test name chosen by the doctor") {
             $0.refusals["+set"] = "NOPERM No permissions to access a key"
         },
     ]
