@@ -54,7 +54,7 @@ final class BlockingEtcdClient: @unchecked Sendable {
     ) throws(EtcdFailure) -> (value: JSON, date: Int64?) {
         loop.perform(question)
         let answer = answers.wait(atMost: Self.timeout) { $0.isEmpty ? nil : $0.removeFirst() }
-        return try (answer ?? .failure(EtcdFailure(text: "it did not answer in time"))).get()
+        return try (answer ?? .failure(EtcdFailure(text: "the server did not answer in time"))).get()
     }
 
     func end() {

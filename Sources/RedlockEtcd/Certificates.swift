@@ -26,7 +26,7 @@ struct Certificates: Sendable {
             unsafe $1 = fread($0.baseAddress, 1, $0.count, file)
         }
         guard (1...fileBytes).contains(bytes.count) else {
-            throw EtcdFailure(text: "\(path.printable) must have 1 to \(fileBytes) bytes")
+            throw EtcdFailure(text: "\(path.printable) must contain 1 to \(fileBytes) bytes")
         }
         // A copy, so that the cache does not keep the unused capacity.
         return bytes.map { $0 }

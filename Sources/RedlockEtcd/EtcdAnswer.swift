@@ -15,7 +15,7 @@ struct EtcdFailure: Error, Hashable, Sendable {
     /// The cluster does not check users yet.
     var hasNoUsers = false
 
-    static let noHeader = EtcdFailure(text: "this is not the JSON gateway of etcd: its answer has no header")
+    static let noHeader = EtcdFailure(text: "this is not the JSON gateway of etcd: the response has no header")
 }
 
 /// Reads what the gateway answered to a request.
@@ -27,8 +27,8 @@ enum EtcdAnswer {
                 return .failure(
                     EtcdFailure(
                         text:
-                            "with users, the JSON gateway of etcd refuses a client certificate that has a common name (CN); "
-                            + "make one without, and write etcd://user:password@host"))
+                            "with authentication enabled, the JSON gateway of etcd refuses a client certificate that has a common name (CN); "
+                            + "use a certificate without a CN, and write etcd://user:password@host"))
             }
             let advice = status == 404 ? "; if it is etcd, start it with enable-grpc-gateway" : ""
             return .failure(EtcdFailure(text: "this is not the JSON gateway of etcd: HTTP status \(status)\(advice)"))
@@ -44,13 +44,13 @@ enum EtcdAnswer {
     private static func failure(_ answer: JSON, code: Int64?) -> EtcdFailure {
         // Versions before 3.6 repeat the message as `error`.
         guard case .string(let text)? = answer["message"] ?? answer["error"], let code else {
-            return EtcdFailure(text: "its error has no message")
+            return EtcdFailure(text: "etcd returned an error without a message")
         }
         let words = text.excerpt()
         switch code {
         case 3 where text.contains("user name is empty"):
             return EtcdFailure(
-                text: "it asks for a user: write etcd://user:password@host", kind: .denied, isSignedOut: true)
+                text: "etcd requires authentication; write etcd://user:password@host", kind: .denied, isSignedOut: true)
         case 3 where text.contains("authentication failed"):
             return EtcdFailure(text: "wrong user or password", kind: .denied)
         // Somebody has changed users or roles since the client signed in.
@@ -63,7 +63,7 @@ enum EtcdAnswer {
                 text: "\(words); the user's role needs the permission readwrite for the prefix \(EtcdKeys.prefix)",
                 kind: .denied, errorKind: .denied)
         case 8 where text.contains("space exceeded"):
-            return EtcdFailure(text: "\(words); `redlock doctor` says what to do", errorKind: .other)
+            return EtcdFailure(text: "\(words); run `redlock doctor` for recovery steps", errorKind: .other)
         case 9 where text.contains("authentication is not enabled"): return EtcdFailure(text: words, hasNoUsers: true)
         case 16: return EtcdFailure(text: words, isSignedOut: true)
         default: return EtcdFailure(text: words, errorKind: .other)

@@ -20,11 +20,11 @@ enum EtcdCluster {
         if status.elements(of: "errors").contains(where: { $0.compact.contains("NOSPACE") }) {
             remarks.append(
                 NodeFacts.Remark(
-                    seen: "the database of etcd is full (alarm NOSPACE)", risk: "It grants and renews no locks.",
+                    seen: "the etcd database is full (alarm NOSPACE)", risk: "Locks cannot be acquired or renewed.",
                     change: "Run `etcdctl compact`, `etcdctl defrag --cluster` and `etcdctl alarm disarm`. \(compact)",
                     costsVote: true))
         } else if quota > 0, size > quota / 4 * 3 {
-            let seen = "the database of etcd has \(size >> 20) MiB, and a quota of \(quota >> 20) MiB is assumed"
+            let seen = "the etcd database uses \(size >> 20) MiB, and a quota of \(quota >> 20) MiB is assumed"
             remarks.append(
                 NodeFacts.Remark(seen: seen, risk: risk, change: "\(compact) Then run `etcdctl defrag --cluster`."))
         } else if hasAllHistory {

@@ -32,7 +32,7 @@ package enum EtcdCounters {
         do throws(EtcdFailure) {
             let client = try BlockingEtcdClient(with: address)
             defer { client.end() }
-            guard let now = try client.open() else { throw EtcdFailure(text: "its answers have no date") }
+            guard let now = try client.open() else { throw EtcdFailure(text: "responses have no Date header") }
             let horizon = min(cutoff, now * 1_000_000 - age.count / 1_000)
             let bound = EtcdScript.text(of: horizon)
             let read = try client.ask(

@@ -12,7 +12,7 @@ extension NodeFacts {
         let clock = date.flatMap { Answer.clock(microseconds: Int64(UInt32(clamping: $0)) * 1_000_000).wallClock }
         let record = read.responses.first?.pair.map { String(decoding: $0.value, as: UTF8.self) }
         self.init(name: id, incarnation: id, clock: clock, record: record)
-        if clock == nil { hidden = "its answers have no date" }
+        if clock == nil { hidden = "responses have no Date header" }
     }
 }
 

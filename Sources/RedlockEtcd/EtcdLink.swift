@@ -104,7 +104,8 @@ extension EtcdLink {
     private func watch(_ facts: NodeFacts, revision: Int64, voteTime: Nanoseconds?) {
         session?.follow("/v3/watch", request: EtcdRequest.watch(EtcdKeys.record, onlyDeletions: true)) { [self] part in
             guard phase == .connecting, part["created"] == .bool(true), part["canceled"] == nil else {
-                return end(EtcdFailure(text: "its record was deleted, or the watch of it ended", kind: .unreachable))
+                return end(
+                    EtcdFailure(text: "the node record was deleted, or its watch was cancelled", kind: .unreachable))
             }
             phase = .ready
             cluster = facts.name
@@ -141,13 +142,13 @@ extension EtcdLink {
         ask("/v3/kv/txn", request: request) { [self] value, date in
             guard value.succeeded, value["header"]?.identifier("cluster_id") == cluster,
                 let revision = value["header"]?.integer("revision")
-            else { return end(EtcdFailure(text: "another cluster answers", kind: .unreachable)) }
+            else { return end(EtcdFailure(text: "the response came from a different cluster", kind: .unreachable)) }
             // Only the outer transaction names its cluster.
             let results = value.responses.map(\.transaction).map {
                 JSON.record(["header": value["header"], "succeeded": $0["succeeded"], "responses": $0["responses"]])
             }
             guard results.count == requests.count else {
-                return end(EtcdFailure(text: "its answer to a transaction has the wrong length"))
+                return end(EtcdFailure(text: "a transaction returned the wrong number of results"))
             }
             queue.endTransaction(results, revision: revision, date: date ?? 0, at: time.nanoseconds)
         } failed: { [self] kind, failure in
@@ -161,7 +162,7 @@ extension EtcdLink {
         ask("/v3/lease/grant", request: .record(["ID": .string(String(id)), "TTL": .string(String(ttl))])) {
             [self] value, _ in
             guard value.integer("ID") == id, let granted = value.integer("TTL"), granted >= ttl else {
-                return end(EtcdFailure(text: "it grants no lease of \(ttl) s"))
+                return end(EtcdFailure(text: "etcd did not grant a lease of \(ttl) s"))
             }
             if session?.hasUser == true {
                 anchor(lease: id, seconds: seconds, grantedTTL: granted)

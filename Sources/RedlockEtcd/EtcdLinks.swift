@@ -41,7 +41,7 @@ package final class EtcdLinks: NodeLinks {
 
     /// Loads libcurl and the certificates of a node, and blocks for that long. Returns why they cannot be used.
     package static func prepare(_ address: NodeAddress) -> String? {
-        guard HTTPClient.isReady else { return libcurlLibrary.failure ?? "libcurl cannot start" }
+        guard HTTPClient.isReady else { return libcurlLibrary.failure ?? "cannot initialize libcurl" }
         do throws(EtcdFailure) {
             if let tls = address.tls { try Certificates.cache.read(tls) }
             return nil

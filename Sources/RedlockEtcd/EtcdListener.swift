@@ -36,7 +36,7 @@ final class EtcdListener {
         let request = EtcdRequest.watch(EtcdKeys.locks, to: EtcdKeys.end(of: EtcdKeys.locks), onlyDeletions: true)
         session.follow("/v3/watch", request: request) { [self] part in
             guard part["canceled"] == nil else {
-                return end(EtcdFailure(text: "etcd ended the watch of the locks", kind: .unreachable))
+                return end(EtcdFailure(text: "etcd cancelled the watch on the locks", kind: .unreachable))
             }
             if part["created"] == .bool(true) {
                 isOpen = true

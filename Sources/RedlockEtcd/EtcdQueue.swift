@@ -78,7 +78,7 @@ struct EtcdQueue {
         if script.isAcquire { unsentAcquires[command.ownerID] = answered + entries.count }
         // Otherwise many requests for one resource that are cancelled at once would each take two transactions.
         if case .release(.nothing) = command.verb, let acquire {
-            fail(acquire - answered, reason: "not sent, because the lock is released already")
+            fail(acquire - answered, reason: "not sent, because the lock was already released")
             entry.state = .answered(.missing)
         }
     }
@@ -134,9 +134,9 @@ extension EtcdQueue {
             if case .asking(let lease, let answer) = entries[index].state {
                 entries[index].state = .answered(answer(EtcdLease.seconds(of: lease)))
             } else if entries[index].tries == 0 {
-                fail(index, reason: "not sent: too many different ttls at once")
+                fail(index, reason: "not sent: too many different TTLs at once")
             } else {
-                fail(index, reason: "it needs another request, and the node timeout leaves no time for that")
+                fail(index, reason: "the node timeout leaves no time for a required follow-up request")
             }
         }
     }
@@ -225,7 +225,7 @@ extension EtcdQueue {
     /// Returns the indices of its commands.
     private mutating func takeTransaction(at now: Int64) -> [Int] {
         guard let (commands, start) = transaction.take() else {
-            preconditionFailure("a result follows its transaction")
+            preconditionFailure("received a result with no transaction in progress")
         }
         roundTrip = now - start
         return commands.map { $0 - answered }

@@ -91,7 +91,7 @@ final class EtcdSearch {
         guard finding.contradicts(winner) else { return }
         handler?(
             .failure(
-                EtcdFailure(text: "its addresses belong to different clusters; give each cluster a URL of its own")))
+                EtcdFailure(text: "the addresses belong to different clusters; use a separate URL for each cluster")))
     }
 
     /// A rejection by a server says most. A refused connection says least, and is evidence only if all addresses refuse.

@@ -51,7 +51,7 @@ final class EtcdSession {
     }
 
     deinit {
-        precondition(requests.isEmpty, "a session is closed before it is released")
+        precondition(requests.isEmpty, "a session must be closed before it is released")
     }
 
     /// Ends all requests without an answer. What has not left this machine is not sent later.
@@ -81,7 +81,7 @@ final class EtcdSession {
             end(
                 answer.flatMap { value, _ in
                     guard case .string(let token)? = value["token"], !token.utf8.contains(where: { $0 < 0x20 }) else {
-                        return .failure(EtcdFailure(text: "it gave no token to its user"))
+                        return .failure(EtcdFailure(text: "etcd returned no valid authentication token"))
                     }
                     server.authorization = token
                     return .success(())

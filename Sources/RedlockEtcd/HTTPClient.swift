@@ -73,7 +73,7 @@ internal import RedlockCore
     }
 
     deinit {
-        precondition(sockets.isEmpty, "a client is closed before it is released")
+        precondition(sockets.isEmpty, "a client must be closed before it is released")
         close()
     }
 
@@ -290,14 +290,14 @@ extension HTTPClient {
 
         func outcome(_ result: CURLcode) -> Result<Response, Failure> {
             if isTooLong {
-                return .failure(Failure(reason: "its answer is longer than \(HTTPClient.bodyBytes >> 10) KiB"))
+                return .failure(Failure(reason: "the response is longer than \(HTTPClient.bodyBytes >> 10) KiB"))
             }
             guard result == CURLE_OK else {
                 let cause = unsafe String(cString: cause).printable
                 var reason = cause.contains("SSL") ? cause : unsafe String(cString: libcurl.curl_easy_strerror(result)!)
-                if result == CURLE_GOT_NOTHING { reason += "; if it expects TLS, add ?ca=FILE" }
+                if result == CURLE_GOT_NOTHING { reason += "; if the server expects TLS, add ?ca=FILE" }
                 if result == CURLE_SSL_CONNECT_ERROR {
-                    reason += "; if it does not speak TLS, remove the options for TLS"
+                    reason += "; if the server does not use TLS, remove the TLS options"
                 }
                 return .failure(
                     Failure(reason: reason, isRefused: unsafe redlock_curl_was_refused(libcurl, easy, result) != 0))

@@ -59,7 +59,7 @@ internal import RedlockPlatform
 
     package init(time: TimeSource = .machine) throws(SystemError) {
         guard let poller = Poller() else {
-            throw SystemError(description: "a descriptor for the event loop: \(describeError(errno))")
+            throw SystemError(description: "cannot create the event loop: \(describeError(errno))")
         }
         self.time = time
         self.poller = poller
@@ -195,7 +195,7 @@ extension EventLoop {
         lastWatch += 1
         watches[lastWatch] = Registration(descriptor: descriptor, handler: handler)
         guard poller.add(descriptor, as: lastWatch, writes: interest == .readAndWrite) else {
-            let error = SystemError(description: "a watch of a socket: \(describeError(errno))")
+            let error = SystemError(description: "cannot watch a socket: \(describeError(errno))")
             watches.removeValue(forKey: lastWatch)
             throw error
         }
@@ -205,14 +205,14 @@ extension EventLoop {
     package func change(_ watch: WatchID, to interest: Interest) {
         guard let descriptor = watches[watch.number]?.descriptor else { return }
         let isChanged = poller.change(descriptor, as: watch.number, writes: interest == .readAndWrite)
-        precondition(isChanged, "a watch of a socket: \(describeError(errno))")
+        precondition(isChanged, "cannot change a socket watch: \(describeError(errno))")
     }
 
     /// Stops watching a socket. Call this before you close the socket.
     package func unwatch(_ watch: WatchID) {
         guard let descriptor = watches.removeValue(forKey: watch.number)?.descriptor else { return }
         let isRemoved = poller.remove(descriptor)
-        precondition(isRemoved, "a watch of a socket: \(describeError(errno))")
+        precondition(isRemoved, "cannot remove a socket watch: \(describeError(errno))")
     }
 }
 

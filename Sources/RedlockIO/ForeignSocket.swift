@@ -19,7 +19,7 @@ package final class ForeignSocket {
         self.interest = interest
         descriptor = fcntl(socket, F_DUPFD_CLOEXEC, 0)
         guard descriptor >= 0 else {
-            throw EventLoop.SystemError(description: "a copy of a descriptor: \(describeError(errno))")
+            throw EventLoop.SystemError(description: "cannot duplicate a file descriptor: \(describeError(errno))")
         }
         do throws(EventLoop.SystemError) {
             watch = try loop.watch(descriptor, interest: interest) { _ in handler() }
@@ -30,7 +30,7 @@ package final class ForeignSocket {
     }
 
     deinit {
-        precondition(watch == nil, "a socket is closed before it is released")
+        precondition(watch == nil, "a socket must be closed before it is released")
     }
 
     package func change(to interest: EventLoop.Interest) {

@@ -35,7 +35,7 @@ package struct NodeLists: Sendable {
     private static func check(_ parts: [[String]]) throws(NodeAddress.ParseError) {
         func error(_ text: String) -> NodeAddress.ParseError { NodeAddress.ParseError(description: text) }
         guard parts.contains(where: { !$0.isEmpty }) else {
-            throw error("no nodes are given; at least one is needed, five are usual")
+            throw error("no nodes are given; at least one is required")
         }
         guard parts.allSatisfy({ !$0.isEmpty }) else {
             throw error(

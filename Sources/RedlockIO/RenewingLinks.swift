@@ -68,7 +68,7 @@ package final class RenewingLinks: NodeLinks {
             open(node, id: id, handler)
         } else {
             nodes[node].waiting = (id, handler)
-            if nodes[node].patienceEnd != nil { handler(.handshakeError("waiting for its credentials")) }
+            if nodes[node].patienceEnd != nil { handler(.handshakeError("waiting for credentials")) }
         }
         // Confirmations are frequent, so they cause a fetch only if they are denied.
         if nodes[node].selected == nil { refreshCredentials(of: node) }
@@ -184,7 +184,7 @@ extension RenewingLinks {
             guard nodes[node].failures >= nodes[node].tasks.count else { return }
             nodes[node].endFetches()
             nodes[node].waiting.take()?.handler(
-                .closed(reason: "no credentials: \("\(error)".excerpt())", kind: .turnedAway))
+                .closed(reason: "could not get credentials: \("\(error)".excerpt())", kind: .turnedAway))
         }
     }
 }

@@ -17,7 +17,7 @@ package struct Secret: Hashable, Sendable {
     package init(user: String?, file path: String) throws(NodeAddress.ParseError) {
         func failure(_ what: String) -> NodeAddress.ParseError {
             // The path is not shown, because it may be a password in the wrong place.
-            NodeAddress.ParseError(description: "its password-file \(what)")
+            NodeAddress.ParseError(description: "the password-file \(what)")
         }
         let file = unsafe open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard file >= 0 else { throw failure("cannot be opened: \(describeError(errno))") }
@@ -33,7 +33,7 @@ package struct Secret: Hashable, Sendable {
         while bytes.last == 0x0a || bytes.last == 0x0d { bytes.removeLast() }
         guard count <= Self.fileBytes, !bytes.isEmpty, !bytes.contains(0),
             let password = String(validating: bytes, as: UTF8.self)
-        else { throw failure("must have 1 to \(Self.fileBytes) bytes of UTF-8 text") }
+        else { throw failure("must contain 1 to \(Self.fileBytes) bytes of UTF-8 text") }
         self.init(user: user, password: password)
     }
 }

@@ -50,7 +50,7 @@ package final class ManualTime: Sendable {
     /// Advances the clock, and lets each loop act at each of its deadlines on the way. Returns when all loops have
     /// finished.
     package func advance(by nanoseconds: Int64) async {
-        precondition(nanoseconds >= 0, "time does not go back")
+        precondition(nanoseconds >= 0, "time cannot move backwards")
         let target = self.nanoseconds + nanoseconds
         while true {
             // A task may resume before the loop iteration that resumed it has set the next deadline. Wait for the end of that

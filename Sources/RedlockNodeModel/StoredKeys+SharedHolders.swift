@@ -49,7 +49,7 @@ extension StoredKeys {
             afterRelease(command, resource: resource, isDeleted: own != nil, at: wall)
             return own == nil ? (.missing, .nothing) : (.released, .freed)
         case .raise, .release, nil:
-            preconditionFailure("\(command.operation) has no form for \(command.mode)")
+            preconditionFailure("\(command.operation) is not supported for \(command.mode)")
         }
         guard own != nil || others.count < Limits.readers else {
             return (.error("ERR the resource has \(Limits.readers) readers, which is the limit"), .nothing)

@@ -300,7 +300,7 @@ extension StoredKeys {
             guard loadScript(of: command) else { return (Self.unknownScript, .nothing) }
             return executeOnSharedHolders(command, origin: origin, resource: resource, at: Self.wall(reading))
         case .ask(.key): return (.key(report(resource, at: Self.wall(reading))), .nothing)
-        case .ask, .write, .replaceRecord: preconditionFailure("the keys do not know their server")
+        case .ask, .write, .replaceRecord: preconditionFailure("this command must be handled by the server model")
         }
     }
 
@@ -396,9 +396,9 @@ extension StoredKeys {
     /// anything.
     func refusal(_ resource: Int, offer: Int64) -> Answer? {
         guard highest(resource) < Limits.highestFencingToken else {
-            return .error("FENCING the key of the number holds no whole number below \(Limits.highestFencingToken)")
+            return .error("FENCING the key of the counter holds no whole number below \(Limits.highestFencingToken)")
         }
-        return offer > Limits.highestFencingToken ? .error("FENCING the number offered is too high") : nil
+        return offer > Limits.highestFencingToken ? .error("FENCING the proposed token is too high") : nil
     }
 
 }

@@ -17,7 +17,7 @@ public struct Locked<Value>: @unchecked Sendable {
                 unsafe mutex.initialize(to: pthread_mutex_t())
                 // The call fails only if memory is exhausted.
                 let status = unsafe pthread_mutex_init(mutex, nil)
-                precondition(status == 0, "a mutex cannot be made")
+                precondition(status == 0, "cannot create a mutex")
             }
             return value
         }

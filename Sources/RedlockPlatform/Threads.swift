@@ -3,7 +3,7 @@ package struct ThreadError: Error, Hashable, CustomStringConvertible {
     /// The `errno`.
     package let number: Int32
 
-    package var description: String { "the system refuses another thread: \(describeError(number))" }
+    package var description: String { "cannot create a thread: \(describeError(number))" }
 }
 
 /// Runs `body` on a thread of its own. The thread blocks all signals, because the host handles its signals on its own

@@ -65,7 +65,7 @@ extension Answer {
             case .text(let microseconds) = parts[1], let seconds = UInt32(seconds),
             let microseconds = Int64(microseconds),
             (0..<1_000_000).contains(microseconds)
-        else { return .failed(.invalid, "TIME was answered with no time") }
+        else { return .failed(.invalid, "an invalid reply to TIME") }
         return .clock(microseconds: Int64(seconds) * 1_000_000 + microseconds)
     }
 
@@ -132,7 +132,7 @@ extension NodeError {
         case .unexpected(let text): self.init(.invalid, text)
         case .ok: self.init(.invalid, "a status")
         case .status(let text): self.init(.invalid, "the status \(text)")
-        case .push: self.init(.invalid, "a message of a channel")
+        case .push: self.init(.invalid, "a Pub/Sub message")
         case .null: self.init(.invalid, "a null")
         case .text: self.init(.invalid, "a string")
         case .list: self.init(.invalid, "an array")
@@ -146,11 +146,11 @@ extension NodeError {
         case "ERR" where text.hasPrefix("ERR unknown"): self.init(.denied, text)
         case "READONLY": self.init(.replica, text)
         case "NOSCRIPT": self.init(.unknownScript, text)
-        case "ASK", "TRYAGAIN": self.init(.other, "its hash slot is being moved (\(text))")
+        case "ASK", "TRYAGAIN": self.init(.other, "the hash slot is being moved (\(text))")
         case "CROSSSLOT":
             self.init(
                 .other,
-                "it is a proxy that spreads keys over servers; fencing needs the address of the cluster itself, and resources "
+                "this is a proxy that shards keys across servers; fencing needs the address of the cluster itself, and resources "
                     + "that are locked together need the same `{tag}` (\(text))")
         // Redis appends the digest and the line of the script, which help no operator.
         default: self.init(.other, text.split(separator: " script: ").prefix(1).joined())

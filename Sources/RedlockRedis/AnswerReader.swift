@@ -69,7 +69,7 @@ struct AnswerReader {
     mutating func read(_ reply: Reply, into answers: inout [Answer]) throws(ReplyReader.ProtocolError) {
         guard answersBeforeSkip != 0 else { return answersBeforeSkip = -1 }
         guard oldest < expected.count else {
-            throw ReplyReader.ProtocolError(description: "it sent an unexpected reply")
+            throw ReplyReader.ProtocolError(description: "the server sent an unexpected reply")
         }
         switch expected[oldest].operation {
         case .verb(let verb) where expected[oldest].count > 1:

@@ -99,7 +99,7 @@ package struct CommandFormatter {
             add(Script.extendShared, keys: names.dropLast(), for: command)
             addValue(command)
             add([Want(command.mode).description, String(milliseconds), permit] + (command.setsKey ? ["repair"] : []))
-        case .raise, .release: preconditionFailure("\(verb) has no form for \(command.mode)")
+        case .raise, .release: preconditionFailure("\(verb) is not supported for \(command.mode)")
         }
     }
 
@@ -132,7 +132,7 @@ package struct CommandFormatter {
 
     /// One script for all commands of the batch: their keys, for releases their queues, and all owner IDs in one word.
     mutating func format(_ batch: BatchScript) -> [UInt8] {
-        guard let form = batch.form else { preconditionFailure("a batch script has commands") }
+        guard let form = batch.form else { preconditionFailure("a batch script must not be empty") }
         let milliseconds = form.milliseconds
         let isRelease = milliseconds == nil
         begin()

@@ -161,7 +161,7 @@ extension NodeConnection {
         if Reply.error(text).turnsAway { return socket.end(text, kind: .turnedAway) }
         // Otherwise it would count as a server that denies INFO, and the user would be told about a quarantine.
         if text.hasPrefix("NOAUTH"), address.password == nil {
-            return socket.end("it needs a password, and its URL has none (NOAUTH)", kind: .denied)
+            return socket.end("the server needs a password, but the URL has none (NOAUTH)", kind: .denied)
         }
         let words = "\(command): \(address.withoutPasswords(text))"
         if command == "AUTH" || command == "SELECT" {
@@ -218,7 +218,7 @@ extension NodeConnection {
         guard address.tls == nil, case .tcp = address.endpoint else {
             return handler(.closed(reason: reason, kind: kind))
         }
-        let hint = "; if it expects TLS, write rediss://; if it is twemproxy, name a server behind it"
+        let hint = "; if the server expects TLS, write rediss://; if it is twemproxy, connect to a server behind it"
         handler(.closed(reason: reason + hint, kind: kind))
     }
 }

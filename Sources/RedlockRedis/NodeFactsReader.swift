@@ -39,7 +39,9 @@ package enum NodeFactsReader {
     package static func handshake(_ replies: [Reply]) throws(NotReady) -> Handshake {
         var info = InfoText("")
         for case .text(let text) in replies.prefix(2) + replies.dropFirst(probeReplies) { info.add(text) }
-        guard info.mode != "sentinel" else { return .unfit("it is a Sentinel; write redis+sentinel://HOST:PORT/NAME") }
+        guard info.mode != "sentinel" else {
+            return .unfit("this is a Sentinel; write redis+sentinel://HOST:PORT/NAME")
+        }
         var facts = NodeFacts()
         for (command, reply) in zip(["INFO", "INFO", "TIME", "GET of the record"], replies) {
             guard case .error(let text) = reply else { continue }

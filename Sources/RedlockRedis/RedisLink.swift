@@ -65,7 +65,7 @@ final class RedisLink {
 
     private func find(by lookup: any Lookup, keys: KeySpace) {
         self.lookup = lookup
-        guard known.admitLookup() else { return fail(LinkFailure("its primary changes too often", kind: .notReady)) }
+        guard known.admitLookup() else { return fail(LinkFailure("the primary changes too often", kind: .notReady)) }
         lookup.start { [self] result in
             do throws(LinkFailure) {
                 let servers = try result.get()
@@ -80,7 +80,7 @@ final class RedisLink {
     /// Ends the link if a Sentinel has announced another primary.
     func handleSwitch(to primary: NodeAddress.Endpoint) {
         guard let servers, primary != servers.primary.endpoint else { return }
-        fail(LinkFailure("a Sentinel names \(primary) as the new primary", kind: .notReady))
+        fail(LinkFailure("a Sentinel reports \(primary) as the new primary", kind: .notReady))
     }
 
     private func open(at server: NodeAddress, keys: KeySpace) {
@@ -88,7 +88,7 @@ final class RedisLink {
             switch event {
             case .connected(let handshake): handleHandshake(handshake)
             case .closed(let reason, let kind):
-                fail(LinkFailure(servers == nil ? reason : "its primary \(server): \(reason)", kind: kind))
+                fail(LinkFailure(servers == nil ? reason : "primary \(server): \(reason)", kind: kind))
             case .handshakeError, .answers, .pushes: handler?(event)
             }
         }
@@ -108,7 +108,8 @@ final class RedisLink {
         {
             let reason =
                 "the Sentinel \(servers.informant) reaches fewer than half of the Sentinels, and its primary has lost a replica"
-            return fail(LinkFailure("\(reason); if the others are gone for good, run SENTINEL RESET", kind: .notReady))
+            return fail(
+                LinkFailure("\(reason); if the others were removed permanently, run SENTINEL RESET", kind: .notReady))
         }
         guard connection.keys.isOnCluster, known.partitionCheck != .passed else {
             return handler(.connected(handshake))

@@ -35,7 +35,7 @@ final class SQLConnector<Handle> {
     /// Answers on the event loop, even if the caller has given up. At the limit of threads, it answers before it returns.
     func dial(_ address: NodeAddress, _ answer: @escaping (Outcome) -> Void) {
         guard running < Self.threads else {
-            return answer(.failure(DialFailure("\(running) earlier connection attempts still hang")))
+            return answer(.failure(DialFailure("\(running) earlier connection attempts are still pending")))
         }
         running += 1
         BlockingWork(loop: loop).run(

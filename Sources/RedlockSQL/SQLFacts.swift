@@ -39,13 +39,13 @@ extension Handshake {
     }
 
     private static func unfitness(problem: String?, version: String?) -> String? {
-        if let problem { return "it takes no locks: \(problem.excerpt())" }
+        if let problem { return "cannot store locks: \(problem.excerpt())" }
         guard let version else { return SQLServer.versionRowMissing }
         guard version != SQLServer.tableVersion else { return nil }
         return "the table redlock has another version's format; this client needs '\(SQLServer.tableVersion)'"
     }
 
     private static let notDurable = NodeFacts.Remark(
-        seen: "the server does not keep every commit", risk: "After each restart, new locks wait for a quarantine.",
-        change: "Check the settings that docs/stores.md names under Durability.")
+        seen: "the server can lose commits in a crash", risk: "After each restart, new locks wait for a quarantine.",
+        change: "Check the settings that docs/stores.md lists under Durability.")
 }

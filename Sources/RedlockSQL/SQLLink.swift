@@ -108,7 +108,7 @@ final class SQLLink {
             connection.run([.facts])
         case (.committed(_, let server), _) where isAnotherServer(server):
             // Its answers must not count: nothing is known about that server.
-            end("a proxy has led the connection to another server", kind: .unreachable)
+            end("a proxy has routed the connection to another server", kind: .unreachable)
         case (.committed(let results, let server), .handshake):
             self.server = server
             let lookupTime = Nanoseconds((connection.resolvedAt ?? dialledAt) - dialledAt)
@@ -139,7 +139,7 @@ final class SQLLink {
             phase = .closed
             handler(.closed(reason: reason, kind: kind))
         case (.committed, _), (.rolledBack, _):
-            preconditionFailure("a transaction ended that nobody began")
+            preconditionFailure("received a result with no transaction in progress")
         }
     }
 

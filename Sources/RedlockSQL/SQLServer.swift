@@ -10,7 +10,7 @@ struct SQLServer {
     static let keyMissing = "the table redlock lacks its primary key; ALTER TABLE redlock ADD PRIMARY KEY (resource)"
     static let versionRowMissing = "the table redlock has been emptied; `redlock init` repairs it"
     static let locked =
-        "another session has locked the row or the table for too long; if it is a backup, leave the table redlock out of it"
+        "another session has locked the row or the table for too long; if it is a backup, exclude the table redlock"
 
     var address: NodeAddress
     #if PostgreSQL
@@ -46,6 +46,6 @@ struct SQLServer {
         #if MySQL
         if store == .mariaDB { return MySQLConnection(to: address, by: mySQL, loop: loop, handler: handler) }
         #endif
-        preconditionFailure("the URL of a store that is not built in is refused")
+        preconditionFailure("this build does not support the store")
     }
 }

@@ -17,7 +17,7 @@ package enum SQLTable {
 
         package init(_ description: String) { self.description = description }
 
-        static let silence = Failure("it did not answer within \(timeoutSeconds) s")
+        static let silence = Failure("the server did not answer within \(timeoutSeconds) s")
     }
 
     /// The statements that make the table; nil for a store that needs none.
@@ -52,7 +52,8 @@ package enum SQLTable {
         }
         defer { link.end() }
         switch link.next(until: BootClock.nanoseconds + Int64(timeoutSeconds) * 1_000_000_000) {
-        case .connected(.server(let facts)) where facts.isReplica: throw Failure("it is a replica; name the primary")
+        case .connected(.server(let facts)) where facts.isReplica:
+            throw Failure("the server is a replica; connect to the primary")
         case .connected: return
         case .closed(let reason, _): throw Failure(reason)
         default: throw .silence

@@ -67,7 +67,7 @@ struct SQLCommandTests {
         #expect(fine.status == .exited(0))
         let name = store(postgreSQL: "PostgreSQL", mariaDB: "MariaDB")
         #expect(fine.text.contains("votes") && fine.text.contains(name), "\(fine.text)")
-        #expect(!fine.text.contains("every commit"), "\(fine.text)")
+        #expect(!fine.text.contains("lose commits"), "\(fine.text)")
 
         let unknown = try await examine("client:wrong")
         #expect(unknown.status == .exited(69))
@@ -80,11 +80,11 @@ struct SQLCommandTests {
             store(
                 postgreSQL: "ALTER SYSTEM SET fsync = off", mariaDB: "SET GLOBAL innodb_flush_log_at_trx_commit = 2"))
         try server.administrate(store(postgreSQL: "SELECT pg_reload_conf()", mariaDB: "SELECT 1"))
-        try await eventually("it is reported") { try await examine().text.contains("does not keep every commit") }
+        try await eventually("it is reported") { try await examine().text.contains("can lose commits") }
 
         server.kill()
         let gone = try await examine()
-        #expect(gone.text.contains("it refuses the connection"), "\(gone.text)")
+        #expect(gone.text.contains("the server refuses the connection"), "\(gone.text)")
     }
 
     @Test("redlock status says who holds a lock", arguments: SQLStore.allCases)

@@ -26,7 +26,7 @@ extension NodeAddress {
         } else {
             try self.init(members: parts.hosts, defaultPort: parts.scheme.defaultPort)
             guard otherMembers.isEmpty || parts.scheme.hasMembers else {
-                throw Self.error("name one host, the primary; each node has its own URL")
+                throw Self.error("only one host, the primary, is allowed; use a separate URL for each node")
             }
         }
         self.store = store
@@ -107,9 +107,9 @@ extension NodeAddress {
             members.append(.tcp(host: SocketAddress.canonical(host.lowercased()), port: port))
         }
         guard members.count <= Self.mostMembers else {
-            throw Self.error("name at most \(Self.mostMembers) members")
+            throw Self.error("a URL can list at most \(Self.mostMembers) members")
         }
-        guard Set(members).count == members.count else { throw Self.error("name each member once") }
+        guard Set(members).count == members.count else { throw Self.error("the URL lists a member twice") }
         // Sorted, so that the node has one name in tickets and lists.
         members.sort { $0.description < $1.description }
         self.init(endpoint: members[0], otherMembers: Array(members.dropFirst()))

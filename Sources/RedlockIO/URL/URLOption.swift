@@ -22,7 +22,7 @@ package struct URLOption: Hashable, Sendable {
     static let database = URLOption(
         "db", "database", "dbindex", takes: "NUMBER", for: [.redis], help: "instead of /NUMBER")
     static let sentinelUser = URLOption(
-        "sentinel-user", "sentinel-username", takes: "NAME", for: [.redis], help: "goes with sentinel-password")
+        "sentinel-user", "sentinel-username", takes: "NAME", for: [.redis], help: "the user for sentinel-password")
     static let sentinelPassword = URLOption(
         "sentinel-password", takes: "TEXT", for: [.redis], help: "if the Sentinels have their own password")
     static let schema = URLOption(
@@ -35,12 +35,12 @@ package struct URLOption: Hashable, Sendable {
     static let authorities = URLOption(
         "ca", "sslrootcert", "ssl-ca", "ssl_ca_certs", "cacert", takes: "FILE", help: "trusted CA certificates")
     static let certificate = URLOption("cert", "sslcert", "ssl_certfile", takes: "FILE", help: "client certificate")
-    static let key = URLOption("key", "sslkey", "ssl_keyfile", takes: "FILE", help: "its key, without a passphrase")
+    static let key = URLOption("key", "sslkey", "ssl_keyfile", takes: "FILE", help: "client key, without a passphrase")
     static let serverName = URLOption(
         "name", takes: "HOST", for: [.redis, .postgreSQL, .etcd], help: "the name in the server's certificate")
     static let acceptAnyCertificate = URLOption(
         "accept-any-certificate", takes: "unsafe",
-        help: "for self-signed certificates, as on Heroku. An attacker in the network can then pose as the server")
+        help: "for self-signed certificates, as on Heroku. An attacker on the network can then impersonate the server")
     static let verify = URLOption(
         "ssl_cert_reqs", "ssl_verify_cert", "sslaccept", "verifyServerCertificate", "verifyPeer",
         takes: "required|none",

@@ -18,7 +18,7 @@ struct URLOptions {
             guard pair.contains("=") else { throw error("write options as NAME=VALUE (\(NodeAddress.escapingAdvice))") }
             // As part of a value, `?ssl=true` would be lost, and `;password=` might be printed.
             guard !rawValue.drop(while: { !";?, ".contains($0) }).contains("=") else {
-                throw error("separate options by &, and write = in a value as %3D")
+                throw error("separate options with &, and write = in a value as %3D")
             }
             let name = OptionName(try NodeAddress.percentDecoded(rawName))
             // After a password, an unknown name may be the rest of that password.
@@ -32,7 +32,7 @@ struct URLOptions {
                 throw error("unknown option '\(label)'; did you mean '\(intended)'?")
             } else if name.mayMatter(withValue: rawValue) {
                 throw error(
-                    "the option '\(label)' is not supported for \(store.name), and may concern security or the choice of "
+                    "the option '\(label)' is not supported for \(store.name), and may affect security or the choice of "
                         + "the server; `redlock help urls` lists the supported ones")
             } else {
                 ignored.append(label)

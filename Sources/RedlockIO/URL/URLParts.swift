@@ -25,7 +25,7 @@ struct URLParts {
         // A second URL would become a part of a user name or a path, and those are printed.
         guard !rest.contains("://") else {
             throw NodeAddress.error(
-                "it contains a second URL; separate nodes by commas, and write / in a password or option as %2F")
+                "the URL contains a second URL; separate nodes with commas, and write / in a password or option as %2F")
         }
         // The last @ ends the credentials, so a password may contain one. So may the paths of a socket and of a password file.
         let searchEnd = rest.hasPrefix("/") ? rest.startIndex : rest.firstRange(of: "password-file=")?.lowerBound

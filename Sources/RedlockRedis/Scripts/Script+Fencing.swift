@@ -12,7 +12,7 @@ extension Script {
         local function highestCounter(offset, count, proposal)
             local highest = 0
             for index = offset + 1, offset + count do
-                local name = 'the number'
+                local name = 'the counter'
                 local text = redis.pcall('GET', KEYS[index])
                 if not text then
                     name = 'the low-water mark (' .. KEYS[#KEYS] .. ')'
@@ -29,7 +29,7 @@ extension Script {
                 highest = math.max(highest, counter)
             end
             if tonumber(proposal) > \(Limits.highestFencingToken) then
-                return {err = 'FENCING the number offered is too high'}
+                return {err = 'FENCING the proposed token is too high'}
             end
             return highest
         end

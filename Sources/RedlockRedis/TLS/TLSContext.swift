@@ -45,7 +45,7 @@ final class TLSContext: @unchecked Sendable {
         self.files = files
         libssl.ERR_clear_error()
         guard let context = unsafe libssl.SSL_CTX_new(libssl.TLS_client_method()) else {
-            throw TLSFailure(.other, description: "OpenSSL has no memory")
+            throw TLSFailure(.other, description: "OpenSSL is out of memory")
         }
         unsafe self.context = context
         unsafe _ = libssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, Int(TLS1_2_VERSION), nil)

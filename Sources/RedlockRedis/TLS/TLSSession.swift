@@ -29,7 +29,7 @@ final class TLSSession: TransportSecurity {
         guard let ssl = unsafe libssl.SSL_new(context.context),
             let received = unsafe libssl.BIO_new(libssl.BIO_s_mem()),
             let output = unsafe libssl.BIO_new(libssl.BIO_s_mem())
-        else { throw TLSFailure(.other, description: "OpenSSL has no memory") }
+        else { throw TLSFailure(.other, description: "OpenSSL is out of memory") }
         unsafe self.ssl = ssl
         unsafe self.received = received
         unsafe self.output = output
@@ -81,7 +81,7 @@ final class TLSSession: TransportSecurity {
     func receive(_ bytes: UnsafeRawBufferPointer) {
         // A memory BIO accepts all bytes unless there is no memory.
         let count = unsafe libssl.BIO_write(received, bytes.baseAddress, Int32(bytes.count))
-        precondition(count == bytes.count, "OpenSSL has no memory")
+        precondition(count == bytes.count, "OpenSSL is out of memory")
     }
 
     func handshake() throws(TLSFailure) -> Bool {
@@ -100,15 +100,15 @@ final class TLSSession: TransportSecurity {
         libssl.ERR_clear_error()
         let result = unsafe bytes.withUnsafeBytes { unsafe libssl.SSL_write(ssl, $0.baseAddress, Int32($0.count)) }
         guard result != bytes.count else { return }
-        try check(result, message: "TLS cannot send")
-        throw TLSFailure(.other, description: "TLS did not take all bytes")
+        try check(result, message: "TLS write failed")
+        throw TLSFailure(.other, description: "incomplete TLS write")
     }
 
     func read(into buffer: UnsafeMutableRawBufferPointer) throws(TLSFailure) -> Int {
         libssl.ERR_clear_error()
         let result = unsafe libssl.SSL_read(ssl, buffer.baseAddress, Int32(buffer.count))
         if result > 0 { return Int(result) }
-        try check(result, message: "TLS cannot receive")
+        try check(result, message: "TLS read failed")
         return 0
     }
 
@@ -187,8 +187,8 @@ extension TLSSession {
                 .unknownAuthority,
                 description:
                     "no trusted authority signed the server's certificate (\(reason)); add ?ca=FILE to the URL, or "
-                    + "?accept-any-certificate=unsafe if the hoster publishes no CA")
-        default: return TLSFailure(.other, description: "the server's certificate is refused: \(reason)")
+                    + "?accept-any-certificate=unsafe if the provider publishes no CA")
+        default: return TLSFailure(.other, description: "the server's certificate was rejected: \(reason)")
         }
     }
 

@@ -36,12 +36,12 @@ enum PartitionCheck {
             return .other(
                 reason:
                     "the clients of this cluster have --partitions \(count), and this one has \(keys.partition.count); "
-                    + "give all the same number")
+                    + "use the same number for all clients")
         default:
             let error = all.lazy.compactMap { if case .error(let text) = $0 { text } else { nil } }.first
             return .unknown(
                 LinkFailure(
-                    "its key \(Partition.countKey): \(error ?? "no number")",
+                    "key \(Partition.countKey): \(error ?? "not a number")",
                     kind: all.contains(where: \.isDenial) ? .denied : .notReady))
         }
     }

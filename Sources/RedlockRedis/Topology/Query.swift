@@ -44,7 +44,7 @@ final class Query {
             guard let answer = self.answer.take() else { return }
             let hint =
                 socket.wasOpen && replies.isEmpty && address.tls == nil
-                ? "; if it expects TLS, begin the URL with rediss" : ""
+                ? "; if the server expects TLS, begin the URL with rediss" : ""
             answer(.failure(LinkFailure("\(address.endpoint): \(reason)\(hint)", kind: kind)))
         }
     }

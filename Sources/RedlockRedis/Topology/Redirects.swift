@@ -57,11 +57,11 @@ final class Redirects: ReplySource {
     func read(_ reader: ReplyReader) throws(ReplyReader.ProtocolError) {
         while let reply = try reader.next() {
             guard let entry = atOwner.popFirst() else {
-                throw ReplyReader.ProtocolError(description: "it sent an unexpected reply")
+                throw ReplyReader.ProtocolError(description: "the server sent an unexpected reply")
             }
             if case .error(let text) = reply, text.hasPrefix("MOVED ") || text.hasPrefix("CLUSTERDOWN ") {
                 onReplies?(self)
-                return source.end("it does not serve the hash slot (\(text))", kind: .notReady)
+                return source.end("the server does not serve the hash slot (\(text))", kind: .notReady)
             }
             if let endpoint = redirect(in: reply), let command = entry.command.take() {
                 send(command, to: endpoint, for: entry)
@@ -82,7 +82,7 @@ final class Redirects: ReplySource {
     }
 
     private func send(_ command: [UInt8], to endpoint: NodeAddress.Endpoint, for entry: Entry) {
-        if target?.endpoint != endpoint { target?.socket.end("the slot moves to another server") }
+        if target?.endpoint != endpoint { target?.socket.end("the slot is moving to another server") }
         guard !source.isClosed else { return }
         let isNew = target == nil
         let address = addressOfMember(endpoint)
@@ -103,7 +103,7 @@ final class Redirects: ReplySource {
     private func readTarget(_ reader: ReplyReader) throws(ReplyReader.ProtocolError) {
         while let reply = try reader.next() {
             guard let entry = atTarget.popFirst() else {
-                throw ReplyReader.ProtocolError(description: "it sent an unexpected reply")
+                throw ReplyReader.ProtocolError(description: "the server sent an unexpected reply")
             }
             entry?.reply = reply
         }

@@ -65,8 +65,8 @@ final class SentinelLookup: Lookup {
         if agreeing.count >= needed {
             end(with: .success(agreeing.first { $0.requiredReplicas == nil } ?? agreeing[0]))
         } else if named.count + failures.count == all {
-            let reasons = failures.map(\.reason) + named.map { "one names \($0.primary.endpoint)" }
-            let reason = "\(needed) of its \(all) Sentinels must name the primary (\(reasons.joined(separator: "; ")))"
+            let reasons = failures.map(\.reason) + named.map { "one reports \($0.primary.endpoint)" }
+            let reason = "\(needed) of \(all) Sentinels must agree on the primary (\(reasons.joined(separator: "; ")))"
             // A minority that denies this client does not keep it out.
             let isDenied = failures.count { $0.kind == .denied } > all - needed
             let kind = isDenied ? .denied : failures.first { $0.kind != .denied }?.kind ?? .notReady
@@ -80,7 +80,7 @@ final class SentinelLookup: Lookup {
             let others = NodeFactsReader.setting("num-other-sentinels", words: fields).flatMap({ UInt16($0) }),
             let replicas = NodeFactsReader.setting("num-slaves", words: fields).flatMap({ UInt16($0) })
         else {
-            let advice = "add +sentinel|ckquorum +sentinel|master to its user's ACL"
+            let advice = "add +sentinel|ckquorum +sentinel|master to the Sentinel user's ACL"
             throw LinkFailure("\(sentinel): cannot check that it reaches the other Sentinels; \(advice)", kind: .denied)
         }
         var servers = Servers(primary: address.server(primary), informant: address.sentinel(sentinel))
@@ -105,13 +105,13 @@ final class SentinelLookup: Lookup {
         }
         let reason =
             switch reply {
-            case .null: "it knows no primary with the name '\(name.printable)'"
+            case .null: "this Sentinel knows no primary named '\(name.printable)'"
             case .error(let text) where text.hasPrefix("ERR unknown"):
-                "it is not a Sentinel; for a server, write redis://"
+                "this is not a Sentinel; for a server, write redis://"
             case .error(let text) where text.hasPrefix("NOAUTH") || text.hasPrefix("WRONGPASS"):
-                "it needs another password; give it in the URL as ?sentinel-password=…"
+                "the Sentinel password is missing or wrong; give it in the URL as ?sentinel-password=…"
             case .error(let text): text
-            default: "its reply is not an address"
+            default: "the reply is not an address"
             }
         throw LinkFailure("\(sentinel): \(reason)", kind: reply.turnsAway ? .turnedAway : .denied)
     }

@@ -59,7 +59,7 @@ internal import RedlockIO
     }
 
     deinit {
-        precondition(socket == nil, "a connection is closed before it is released")
+        precondition(socket == nil, "a connection must be closed before it is released")
     }
 
     func close(discardUnsent: Bool) {
@@ -222,7 +222,7 @@ extension MySQLConnection {
         case .preparing: handler(.opened)
         case .running: handler(.committed(results, server: server))
         case .rollingBack(let failure): handler(.rolledBack(failure))
-        case .dialling, .idle, .closed: preconditionFailure("a query ended that nobody began")
+        case .dialling, .idle, .closed: preconditionFailure("received a result with no query in progress")
         }
     }
 

@@ -48,7 +48,8 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
         // Values that do not fit.
         case 1_062, 1_264, 1_292, 1_406: return failure(.statement, text)
         case 1_792:
-            return failure(.server, "\(text); set transaction_read_only (tx_read_only) to off, or name the primary")
+            return failure(
+                .server, "\(text); set transaction_read_only (tx_read_only) to off, or connect to the primary")
         case 1_665: return failure(.server, "\(text); set binlog_format to MIXED or ROW")
         default: return failure(.server, text)
         }

@@ -213,9 +213,9 @@ enum MySQLStatements {
         let text = """
             SELECT CASE
             WHEN galera <> '' AND (quorate = 0 OR EXISTS (SELECT 1 FROM \(schema).global_variables
-            WHERE VARIABLE_NAME = 'WSREP_ON' AND VARIABLE_VALUE = 'OFF')) THEN 'it is cut off from its Galera cluster, or wsrep_on is off'
+            WHERE VARIABLE_NAME = 'WSREP_ON' AND VARIABLE_VALUE = 'OFF')) THEN 'the server is disconnected from its Galera cluster, or wsrep_on is off'
             WHEN NOT (SELECT engine FROM information_schema.tables \(table)) <=> 'InnoDB'
-            THEN 'its table has no transactions; ALTER TABLE redlock ENGINE = InnoDB'
+            THEN 'the table does not use InnoDB; ALTER TABLE redlock ENGINE = InnoDB'
             WHEN NOT (SELECT GROUP_CONCAT(column_name, COALESCE(sub_part, '')) FROM information_schema.statistics \(table)
             AND index_name = 'PRIMARY') <=> 'resource' THEN '\(SQLServer.keyMissing)' END,
             CONCAT(@@read_only) NOT IN ('0', 'OFF'), token, holder, \(microseconds("UTC_TIMESTAMP(6)")),

@@ -66,7 +66,7 @@ internal import RedlockIO
     }
 
     deinit {
-        precondition(socket == nil, "a connection is closed before it is released")
+        precondition(socket == nil, "a connection must be closed before it is released")
     }
 
     func close(discardUnsent: Bool) {
@@ -141,7 +141,7 @@ extension PostgreSQLConnection {
     func run(_ statements: [SQLStatement]) {
         guard unsafe connection != nil else { return }
         guard !isForConfirmation else {
-            precondition(statements == [.facts], "a confirmation ends with its handshake")
+            precondition(statements == [.facts], "a confirmation connection must only run the handshake")
             send(.text(PostgreSQLStatements.searchPath, [.text("true")]))
             send(.text(self.statements.identity))
             return sync(expecting: [false, true])
@@ -249,7 +249,7 @@ extension PostgreSQLConnection {
             finishTransaction()
         case PGRES_COPY_IN, PGRES_COPY_OUT, PGRES_COPY_BOTH:
             // libpq would return this result for ever.
-            end("it answered with a COPY", kind: .turnedAway)
+            end("the server sent an unexpected COPY response", kind: .turnedAway)
         case PGRES_PIPELINE_ABORTED:
             break
         default:
@@ -261,7 +261,7 @@ extension PostgreSQLConnection {
     private func finishTransaction() {
         isRunning = false
         guard failure != nil || expected.isEmpty else {
-            return end("it answered too few statements", kind: .turnedAway)
+            return end("the server returned too few results", kind: .turnedAway)
         }
         if phase == .open { return handler(failure.map { .rolledBack($0) } ?? .committed(results, server: server)) }
         if let failure { return end(failure.reason, kind: failure.outage) }

@@ -223,8 +223,8 @@ struct PostgreSQLStatements {
         AND has_table_privilege(own.oid, 'DELETE')) THEN 'a permission is missing; \(Self.grant)'
         WHEN row_security_active(own.oid) THEN 'row security may hide locks; ALTER TABLE redlock DISABLE ROW LEVEL SECURITY'
         WHEN own.relkind = 'p' OR EXISTS (SELECT FROM pg_inherits WHERE own.oid IN (inhparent, inhrelid))
-        THEN 'its table has partitions or is one; drop it, and run redlock init'
-        WHEN own.relpersistence <> 'p' THEN 'a crash would empty its table; ALTER TABLE redlock SET LOGGED'
+        THEN 'the table is partitioned or is a partition; drop it, and run redlock init'
+        WHEN own.relpersistence <> 'p' THEN 'a crash would empty the table; ALTER TABLE redlock SET LOGGED'
         WHEN NOT EXISTS (SELECT FROM pg_index WHERE indrelid = own.oid AND indisprimary AND indimmediate AND indnkeyatts = 1
         AND indkey[0] = (SELECT attnum FROM pg_attribute WHERE attrelid = own.oid AND attname = 'resource'))
         THEN '\(SQLServer.keyMissing)' END,

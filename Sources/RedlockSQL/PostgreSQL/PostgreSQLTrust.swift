@@ -12,7 +12,7 @@ enum PostgreSQLTrust {
     static let refusal = """
         another role could run code as this user through the table redlock. If this user has SUPERUSER or CREATEROLE, connect as the \
         application's role instead; for `redlock init`, as the owner of the database and the schema. If the table has triggers, rules, checks or defaults \
-        of its own, or you did not make it, drop it and run `redlock init`, or add ?schema=NAME to the URL. If your migration made it, \
+        of its own, or you did not create it, drop it and run `redlock init`, or add ?schema=NAME to the URL. If your migration created it, \
         ALTER TABLE redlock OWNER TO the owner of the database
         """
 

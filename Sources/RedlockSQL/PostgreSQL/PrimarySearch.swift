@@ -56,8 +56,8 @@ enum PrimarySearch {
         }
         guard newest.timeline == highest else {
             throw DialFailure(
-                "only the former primary \(newest.host) accepts writes; bring its successor back, or restart "
-                    + "this process if the successor is gone for good", kind: .turnedAway)
+                "only the former primary \(newest.host) accepts writes; bring the new primary back, or restart "
+                    + "this process if the new primary was removed permanently", kind: .turnedAway)
         }
         return newest.handle
     }

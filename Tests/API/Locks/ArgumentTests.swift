@@ -20,7 +20,7 @@ struct NodeArgumentTests {
     func noNodes() throws {
         let error = try refusal([])
         #expect(error.code == .invalidArgument)
-        #expect(error.message.contains("no nodes are given; at least one is needed"))
+        #expect(error.message.contains("no nodes are given; at least one is required"))
     }
 
     @Test("One node and the maximum number of nodes are accepted", arguments: [1, 15])
@@ -90,7 +90,7 @@ struct NodeArgumentTests {
         arguments: [
             (["redis://a"], [], "the new list of nodes is empty; each list needs at least one node"),
             ([], ["redis://a"], "the old list of nodes is empty; each list needs at least one node"),
-            ([], [], "no nodes are given; at least one is needed, five are usual"),
+            ([], [], "no nodes are given; at least one is required"),
             (
                 ["redis://a"], ["redis://b", "redis://b"],
                 "the node b:6379 is given twice; a quorum needs independent nodes"

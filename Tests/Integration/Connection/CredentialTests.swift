@@ -163,7 +163,7 @@ struct CredentialTests {
         let error = await #expect(throws: RedlockError.self) {
             try await failing.acquire("resource", ttl: Self.ttl, waitingUpTo: .zero)
         }
-        #expect(error?.votes.first?.detail == "no credentials: Sealed()")
+        #expect(error?.votes.first?.detail == "could not get credentials: Sealed()")
         await failing.shutdown()
 
         let (gate, opener) = AsyncStream<Void>.makeStream()
@@ -176,7 +176,7 @@ struct CredentialTests {
                 return nil
             }
         }
-        await events.wait { $0.reason?.contains("waiting for its credentials") == true }
+        await events.wait { $0.reason?.contains("waiting for credentials") == true }
         #expect(calls.withLock { $0 } == 1)
         opener.finish()
         await events.nodesConnected(1)

@@ -95,8 +95,8 @@ struct RejectedConnectionTests {
     func sentinel() async throws {
         let server = try HostileServer(.says(info: "redis_mode:sentinel\r\nrun_id:a\r\nuptime_in_seconds:5\r\n"))
         let told = try await Self.told(server.url)
-        #expect(told.vote.detail == "it is a Sentinel; write redis+sentinel://HOST:PORT/NAME")
-        #expect(told.reason == "it is a Sentinel; write redis+sentinel://HOST:PORT/NAME")
+        #expect(told.vote.detail == "this is a Sentinel; write redis+sentinel://HOST:PORT/NAME")
+        #expect(told.reason == "this is a Sentinel; write redis+sentinel://HOST:PORT/NAME")
     }
 
     @Test("several names of one server have one vote, and the other votes refer to the first name")

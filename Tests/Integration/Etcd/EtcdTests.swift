@@ -263,8 +263,8 @@ struct EtcdTests {
         let plain = try await EtcdServer.start()
         for (url, words) in [
             (url.replacing("127.0.0.1", with: "localhost"), "certificate"),
-            (server.url, "if it expects TLS, add ?ca=FILE"),
-            ("\(plain.url)?ca=\(certificates.authority)", "remove the options for TLS"),
+            (server.url, "if the server expects TLS, add ?ca=FILE"),
+            ("\(plain.url)?ca=\(certificates.authority)", "remove the TLS options"),
         ] {
             let other = try Redlock.forTest([url])
             let refusal = await Self.refusal(of: other)

@@ -94,9 +94,9 @@ struct FencingTests {
         let details = error?.votes.filter { $0.kind == .errorReply }.compactMap(\.detail) ?? []
         #expect(
             details.contains(
-                "FENCING the key of the number holds no whole number below 6755399441055744; "
+                "FENCING the key of the counter holds no whole number below 6755399441055744; "
                     + "see docs/operations/maintenance.md#correcting-a-fencing-counter"))
-        #expect(details.contains { $0.hasPrefix("FENCING the key of the number: WRONGTYPE") })
+        #expect(details.contains { $0.hasPrefix("FENCING the key of the counter: WRONGTYPE") })
         await redlock.shutdown()
         #expect(!cluster.hasKey("r"))
     }

@@ -153,7 +153,7 @@ struct SQLIdentityTests {
         let replica = try await primary.standby()
         #expect(try await Redlock.firstAnswer(of: replica.url).contains("the server is a replica"))
         let forgetting = [Programs.redlock, "admin", "forget-counters", "--older-than", "1h", "--node", replica.url]
-        #expect(try await Programs.run(forgetting).lines.joined().contains("it is a replica"))
+        #expect(try await Programs.run(forgetting).lines.joined().contains("is a replica"))
         primary.kill()
         try replica.administrate("SET GLOBAL read_only = 0")
         #expect(try await Redlock.firstAnswer(of: replica.url, quarantine: .seconds(5)).contains(replaced))
@@ -201,7 +201,7 @@ struct PostgreSQLIdentityTests {
     func partitions() async throws {
         let server = try await PostgreSQLServer.start()
         try server.administrate("CREATE UNLOGGED TABLE part () INHERITS (redlock)")
-        #expect(try await Redlock.firstAnswer(of: server.url).contains("has partitions"))
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("is partitioned"))
     }
 
     @Test("A table that is restored from a dump is quarantined, also by a client that is connected")

@@ -412,7 +412,7 @@ struct SQLFailureTests {
                 change: store(
                     postgreSQL: "ALTER ROLE client SET default_transaction_read_only = on",
                     mariaDB: "SET GLOBAL read_only = 1"),
-                words: store(postgreSQL: ["takes no locks", "read_only"], mariaDB: ["the server is a replica"])),
+                words: store(postgreSQL: ["cannot store locks", "read_only"], mariaDB: ["the server is a replica"])),
             Case(
                 store: store, name: "table of another version",
                 change: "UPDATE redlock SET token = 'redlock table version 0' WHERE resource = ''",

@@ -60,7 +60,7 @@ struct TLSTests {
         let unknown = try await Self.outage("rediss://127.0.0.1:\(port)", Redlock.Configuration.TLS())
         #expect(unknown.contains("no trusted authority signed the server's certificate"))
         let plain = try await Self.outage("redis://127.0.0.1:\(port)", Redlock.Configuration.TLS())
-        #expect(plain.contains("if it expects TLS, write rediss://"))
+        #expect(plain.contains("if the server expects TLS, write rediss://"))
         // The right name, given apart from the address.
         let (redlock, events) = try Redlock.observed(["rediss://127.0.0.1:\(port)?name=redis.example.com"]) {
             $0.tls = scene.tls

@@ -82,7 +82,7 @@ struct ClusterTests {
         }
         let finish = try await onOwnThread { try cluster.beginToMove(slotOf: "{redlock}") }
         for lease in leases { try await lease.extend() }
-        #expect(await redlock.answer().contains("its hash slot is being moved"))
+        #expect(await redlock.answer().contains("the hash slot is being moved"))
         try await cluster.expect("$R status $LOOK --prefix r", exits: 69, saying: "is being moved")
         try await cluster.expect("$R doctor --time-limit 60s", exits: 69, saying: "--cluster fix")
         let (newcomer, _) = try Redlock.withQuarantine([cluster.url])
@@ -174,7 +174,7 @@ struct ClusterTests {
         #expect(await !redlock.health.hasQuorum)
         try await cluster.expect(
             "$R doctor --time-limit 60s --partitions 12 --node \(cluster.primaries[0].url)", exits: 1,
-            saying: "partitions [0, 1, 2, 3] have no primary")
+            saying: "partitions [0, 1, 2, 3] have no reachable primary")
         for node in cluster.primaries {
             try await eventually("it has a connection for each partition") {
                 node.text("INFO", "clients").contains("connected_clients:5\r\n")

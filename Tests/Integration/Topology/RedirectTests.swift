@@ -11,7 +11,7 @@ import Testing
 @Suite("Commands that the owner of a slot sends elsewhere", .timeLimit(.minutes(2)), .throttled(.servers))
 struct RedirectTests {
     private let servers: LocalCluster
-    private let movedAgain = "the slot moves to another server"
+    private let movedAgain = "the slot is moving to another server"
 
     init() async throws { servers = try await startCluster(nodes: 2) }
 

@@ -62,7 +62,7 @@ struct EtcdAnswerTests {
         #expect(failure(#"{"code":16,"message":"etcdserver: invalid auth token"}"#)?.isSignedOut == true)
         #expect(failure(#"{"code":14,"message":"etcdserver: no leader"}"#)?.kind == .notReady)
         #expect(failure(#"{"error":{"grpc_code":14,"message":"no leader"}}"#, status: 200)?.kind == .notReady)
-        #expect(failure("{}", status: 302)?.text == "its error has no message")
+        #expect(failure("{}", status: 302)?.text == "etcd returned an error without a message")
         #expect(failure(#"{"code":2,"message":"\u001b[2J"}"#)?.text.contains("\u{1b}") == false)
     }
 
@@ -123,6 +123,6 @@ struct EtcdAnswerTests {
         let body = "CommonName of client sending a request against gateway will be ignored and not used as expected\n"
         #expect(throws: EtcdFailure.self) { try EtcdAnswer.read([UInt8](body.utf8), status: 400).get() }
         guard case .failure(let failure) = EtcdAnswer.read([UInt8](body.utf8), status: 400) else { return }
-        #expect(failure.text.contains("make one without"))
+        #expect(failure.text.contains("use a certificate without a CN"))
     }
 }

@@ -113,7 +113,7 @@ struct URLSecurityTests {
         arguments: [
             ("rediss://h?ssl=false", "on and off"), ("redis://h?ssl=preferred", "cannot negotiate"),
             ("unix:///s?ssl=true", "Unix socket"), ("rediss+unix:///s", "Unix socket"),
-            ("etcd://h?ca=a&accept-any-certificate=unsafe", "disagree"), ("redis://h?timeout=1,ssl=true", "by &"),
+            ("etcd://h?ca=a&accept-any-certificate=unsafe", "disagree"), ("redis://h?timeout=1,ssl=true", "with &"),
             ("mysql://h/d?ssl=true&sslmode=disabled", "on and off"),
             ("redis://h?ssl=true&tls=false", "twice"), ("redis://h?cert=c", "both options"),
             ("redis://h?key=k", "both options"), ("redis://h?ca=", "no value"),

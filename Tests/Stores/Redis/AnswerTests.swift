@@ -86,7 +86,7 @@ struct AnswerTests {
             (.verb(.raise(to: 5)), .list([.text("low"), .integer(1 << 53)]), .failed(.implausibleCounter(1 << 53))),
             (.verb(.raise(to: 5)), .ok, .granted), (.verb(.raise(to: 5)), .integer(0), .missing),
             (.verb(.acquire(milliseconds: 1, .contended)), .null, violation("a null")),
-            (acquire, .push(.refused("")), violation("a message of a channel")),
+            (acquire, .push(.refused("")), violation("a Pub/Sub message")),
             (.verb(.release()), .integer(-2), violation("the number -2")),
             (.verb(.release()), .ok, violation("a status")),
             (.verb(.release()), .null, violation("a null")),

@@ -182,7 +182,7 @@ struct FencingScriptTests {
         cluster.nodes[0].command("SET", "{k}:fencing", value)
         let error = Answer.failed(
             .other,
-            "FENCING the key of the number holds no whole number below 6755399441055744; "
+            "FENCING the key of the counter holds no whole number below 6755399441055744; "
                 + "see docs/operations/maintenance.md#correcting-a-fencing-counter")
         #expect(acquire(cluster, 100) == error)
         #expect(cluster.nodes[0].command("EXISTS", "k") == .integer(0))
@@ -198,7 +198,7 @@ struct FencingScriptTests {
         guard case .failed(let error) = acquire(cluster, 100), case let text = error.text else {
             throw CancellationError()
         }
-        #expect(text.hasPrefix("FENCING the key of the number: WRONGTYPE"))
+        #expect(text.hasPrefix("FENCING the key of the counter: WRONGTYPE"))
         #expect(cluster.nodes[0].command("EXISTS", "k") == .integer(0))
     }
 
@@ -210,7 +210,7 @@ struct FencingScriptTests {
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("6755399441055743"))
         #expect(
             run(cluster, .verb(.raise(to: Limits.highestFencingToken - 1))) == .tooLow(Limits.highestFencingToken - 1))
-        let error = Answer.failed(.other, "FENCING the number offered is too high")
+        let error = Answer.failed(.other, "FENCING the proposed token is too high")
         #expect(run(cluster, .verb(.raise(to: Limits.highestFencingToken + 1))) == error)
         #expect(run(cluster, .verb(.raise(to: Limits.highestFencingToken))) == .granted)
         cluster.nodes[0].command("DEL", "k", "{k}:fencing")

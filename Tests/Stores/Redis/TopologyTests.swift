@@ -62,7 +62,7 @@ struct TopologyTests {
     @Test("A missing partition count is accepted only if the client did not try to store its own")
     func missingCount() {
         #expect(PartitionCheck.verdict(.success([.null]), keys: KeySpace()) == .same)
-        let failure = LinkFailure("its key redlock:partitions: OOM", kind: .notReady)
+        let failure = LinkFailure("key redlock:partitions: OOM", kind: .notReady)
         #expect(PartitionCheck.verdict(.success([.error("OOM"), .null]), keys: KeySpace()) == .unknown(failure))
     }
 
@@ -114,7 +114,7 @@ struct TopologyTests {
         "A wrong URL is answered with the right form, and without its secrets",
         arguments: [
             ("redis+sentinel://a,b", "/NAME"), ("redis-sentinel://:secret@a#main", "#"),
-            ("sentinel://a,a/m", "each member once"),
+            ("sentinel://a,a/m", "lists a member twice"),
             ("redis+sentinel://a/m?sentinel-password=x@secret", "%40"),
         ])
     func mistakes(url: String, advice: String) {
