@@ -91,7 +91,7 @@ extension Redlock {
             /// Two nodes in the list are the same server, so this node's vote does not count. ``Event/reason`` names
             /// the other node. Reported once for each pair, until the pair changes.
             public static let sameServer = Kind(rawValue: "sameServer")
-            /// A node could not be verified. ``Event/reason`` says which check failed and why. Locking continues
+            /// A check of a node could not run. ``Event/reason`` says which check, and why. Locking continues
             /// without that check. Reported once for a node's identity, and once for its clock.
             public static let nodeUnverified = Kind(rawValue: "nodeUnverified")
             /// A node has a memory limit and evicts keys, including locks. ``Event/reason`` names the policy. Reported once for
@@ -136,7 +136,7 @@ extension Redlock {
         public var votes: [NodeVote] = []
         /// The number of the request's latest attempt to acquire the lock, from 1; nil if it was refused before its first attempt.
         public var attempt: Int?
-        /// The number of the attempt at ``run``, from 1, counted over all processes.
+        /// The attempt number for ``run``, starting at 1 and counted across all processes.
         public var runAttempt: Int?
         /// The fencing token of the lease, in ``Kind/acquired``.
         public var fencingToken: Int64?

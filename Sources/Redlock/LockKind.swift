@@ -100,7 +100,7 @@ extension Redlock.LockKind {
         case .exclusive: return
         case _ where resource.isSeveral:
             problem =
-                "several resources can only be locked exclusively, without a minimum hold or a leader"
+                "several resources can only be locked exclusively; minimum holds and leader election are not supported"
         case .permit(let count) where !Self.permits.contains(count):
             problem = "the number of permits is \(count); it must be from 1 to \(Limits.permits)"
         case .minimumHold(let minimum) where !(.zero...Self.longest).contains(minimum):

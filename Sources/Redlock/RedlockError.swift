@@ -45,7 +45,7 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let shutDown = Code(rawValue: "shutDown")
         /// An argument is invalid or out of range. The message names the argument and the rule.
         public static let invalidArgument = Code(rawValue: "invalidArgument")
-        /// The operating system refused something, usually a file descriptor.
+        /// The operating system could not provide a resource, usually a file descriptor.
         public static let system = Code(rawValue: "system")
     }
 

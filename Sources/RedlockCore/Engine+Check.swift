@@ -3,7 +3,7 @@ package enum Invariant: String, CaseIterable, Sendable {
     case events = "all news of the nodes is routed"
     case turns = "all turns are taken"
     case changes = "every change of a request is followed up"
-    case deadline = "the timer has the deadline of each request"
+    case deadline = "the timer tracks every request's deadline"
     case standing = "a request and its contention agree whether it is queued, asks or holds"
     case contenders = "every request in a contention is being served"
     case head = "every queue has a head"

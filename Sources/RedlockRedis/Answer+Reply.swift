@@ -65,7 +65,7 @@ extension Answer {
             case .text(let microseconds) = parts[1], let seconds = UInt32(seconds),
             let microseconds = Int64(microseconds),
             (0..<1_000_000).contains(microseconds)
-        else { return .failed(.invalid, "an invalid reply to TIME") }
+        else { return .failed(.invalid, "TIME returned an invalid value") }
         return .clock(microseconds: Int64(seconds) * 1_000_000 + microseconds)
     }
 

@@ -26,7 +26,7 @@ package struct JobRequest: Sendable {
         try configuration.checkTTL(ttl, of: resource)
         if let problem = policy.problem { throw invalid(problem) }
         if let memory, !JobPolicy.timeLimits.contains(memory) {
-            throw invalid("the time to remember a run is \(memory); it must be from 1 second to 366 days")
+            throw invalid("the run's retention time is \(memory); it must be from 1 second to 366 days")
         }
         try refuseURL(Array(run.name.utf8), as: "the name of the run")
         guard (1...Run.nameBytes).contains(run.name.utf8.count) else {

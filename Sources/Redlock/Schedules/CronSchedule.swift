@@ -112,7 +112,7 @@ extension CronSchedule {
                         .invalidArgument,
                         "the \(name) of the schedule must be from \(limits.lowerBound) to \(limits.upperBound), "
                             + "written as *, 5, 1-5, 1,3 or */2\(allowsLast ? ", or L for the last" : "")"
-                            + (names.isEmpty ? "" : ", or by the names \(names); ranges must be ascending"))
+                            + (names.isEmpty ? "" : ", or as a name (\(names)); ranges must be ascending"))
                 }
                 for value in values { bits |= 1 << value }
             }

@@ -75,7 +75,8 @@ package enum Timetable: Sendable {
         case .every(let period, let offset): return DueTimes(every: period, offset: offset, at: now)
         case .cron(let fields, let zone):
             guard let times = fields.times(at: now, in: { minute in zone.offset(at: minute * 60) / 60 }) else {
-                throw RedlockError(.invalidArgument, "the schedule is never due: its months have no such day")
+                throw RedlockError(
+                    .invalidArgument, "the schedule is never due: the day does not exist in the given months")
             }
             return times
         }

@@ -66,7 +66,7 @@ extension NodeFindings {
         case .noPrimary(let text):
             return finding(
                 .noPrimary, "no usable primary was found (\(text))",
-                "Check the URL, and the servers listed above. During a failover, wait.")
+                "Check the URL, and the servers named in the error. During a failover, wait.")
         case .limitedProxy:
             return finding(
                 .proxy,

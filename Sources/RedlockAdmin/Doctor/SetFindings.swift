@@ -13,7 +13,7 @@ enum SetFindings {
             return Finding(
                 .problem, code: .sameServer, seen: "these nodes are \(seen)",
                 risk:
-                    "Its failure costs \(nodes.count) votes at once. In one database, only one of them can grant a lock.",
+                    "A single failure costs \(nodes.count) votes at once. In one database, only one of them can grant a lock.",
                 change: "Use a separate server for each node, each on its own machine.", nodes: nodes)
         }
     }

@@ -119,7 +119,7 @@ extension Answer {
         case .refused: .heldByAnother
         case .missing: .missing
         case .failed(let error): .failed(error.failure)
-        case .clock, .identity, .key: .failed(.protocolViolation("not a reply to a lock command"))
+        case .clock, .identity, .key: .failed(.protocolViolation("wrong type for a lock command"))
         }
     }
 }

@@ -70,7 +70,7 @@ final class TLSContext: @unchecked Sendable {
         }
         guard unsafe libssl.SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1 else {
             // OpenSSL also fails here if the key is that of another certificate.
-            throw Self.failure("cannot read the key of \(certificate.printable), without a passphrase, from", path: key)
+            throw Self.failure("cannot read an unencrypted key for \(certificate.printable) from", path: key)
         }
         guard unsafe libssl.SSL_CTX_check_private_key(context) == 1 else {
             throw TLSFailure(.settings, description: "\(key.printable) is not the key of \(certificate.printable)")

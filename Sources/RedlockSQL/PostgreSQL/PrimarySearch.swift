@@ -46,7 +46,7 @@ enum PrimarySearch {
             guard other.cluster == newest.cluster, other.timeline < newest.timeline else {
                 throw DialFailure(
                     "\(newest.host) and \(other.host) both accept writes, and neither has replaced the other; "
-                        + "name only one primary and its standbys", kind: .turnedAway)
+                        + "list only one primary and its standbys", kind: .turnedAway)
             }
         }
         let highest = highestTimelines.withLock { timelines in
