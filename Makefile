@@ -27,7 +27,7 @@ swift build -c release --static-swift-stdlib -Xlinker -L$(archives) --product $@
 endef
 
 # `make test-all` also tests a build with every package trait. It has a folder of its own, because a build with other traits
-# compiles everything anew.
+# compiles everything again.
 every_trait = --traits TLS,PostgreSQL,MySQL,Etcd
 TESTED = $(every_trait) --scratch-path .build-tested
 # Leaves out the test targets that only compute. Package traits, system libraries and sanitizers do not change their results.
@@ -39,7 +39,7 @@ built = .build-traits/release/redlock
 PREFIX ?= /usr/local
 DESTDIR ?=
 export PREFIX DESTDIR
-# Without it, SwiftPM writes the package traits into each command in random order, and compiles everything anew.
+# Without it, SwiftPM writes the package traits into each command in random order, and compiles everything again.
 export SWIFT_DETERMINISTIC_HASHING = 1
 MAKEFLAGS += --no-print-directory
 
@@ -68,7 +68,7 @@ help:
 	@echo "make sim       the simulator: all scenarios, small runs in full, and sweeps of SIM_SEEDS seeds (3,000)"
 	@echo "make mutants   check that the simulator notices each deliberate bug"
 	@echo "make compare   run this library, redis-py and pottery through the same faults on real servers (ten minutes)"
-	@echo "make charts    draw the charts of the documentation anew, with the simulator"
+	@echo "make charts    draw the charts of the documentation again, with the simulator"
 	@echo "make model     check the rules, and broken variants of them, in a model for spin (installs spin if it is missing)"
 	@echo "make docs      the pages of the API; fails on a public symbol without documentation"
 	@echo "make lint      check the format, the number of targets, and the links of the pages"
@@ -201,7 +201,7 @@ mutants: redlock-sim
 	@$(built)-sim mutants
 	@$(built)-sim explore plain-2 --depth 1 --mutant validity-ignores-elapsed >/dev/null; [ $$? = 1 ]
 
-# Draws the charts of the documentation anew.
+# Draws the charts of the documentation again.
 charts: redlock-sim
 	@.ci/charts $(built)-sim
 

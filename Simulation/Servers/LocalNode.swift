@@ -108,7 +108,7 @@ package final class LocalNode: Sendable {
         return text.contains("process_id:\(id)\r\n")
     }
 
-    /// The process id while the server runs; nil also if it ended by itself.
+    /// The process id while the server runs; nil once it has ended, even by itself.
     package var processID: Int32? {
         hasEnded() ? nil : process.withLock { $0?.id }
     }

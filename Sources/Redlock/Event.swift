@@ -78,7 +78,7 @@ extension Redlock {
             public static let nodeDisconnected = Kind(rawValue: "nodeDisconnected")
             /// A node is slow or hangs: a command is unanswered after the node timeout. Reported once until ``nodeResponsive`` or a reconnect.
             public static let nodeStalled = Kind(rawValue: "nodeStalled")
-            /// A slow node answers in time again. No answer was late for ten node timeouts.
+            /// A slow node answers in time again. With the defaults, no answer was late for 5 s (on SQL servers, 13 s).
             public static let nodeResponsive = Kind(rawValue: "nodeResponsive")
             /// A node grants no new lock for ``Event/quarantineEndsIn``, because it may have lost locks that it granted.
             /// ``Event/reason`` says why. See ``Configuration/quarantine`` and ``Configuration/watchesClocks``.

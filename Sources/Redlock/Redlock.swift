@@ -211,7 +211,7 @@ extension Redlock {
         }
     }
 
-    /// Runs `body` under the lock if no other client holds it. It does not wait, and is otherwise like
+    /// Runs `body` under the lock if no other client holds it. It does not wait for a holder, and is otherwise like
     /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///
     /// - Returns: What `body` returned; nil if another client holds the lock.
@@ -260,7 +260,7 @@ extension Redlock {
         }
     }
 
-    /// Acquires the lock if no other client holds it. It does not wait, and is otherwise like ``acquire(_:_:ttl:waitingUpTo:autoRenew:)``.
+    /// Acquires the lock if no other client holds it. It does not wait for a holder, and is otherwise like ``acquire(_:_:ttl:waitingUpTo:autoRenew:)``.
     ///
     /// - Returns: Nil if another client holds the lock.
     /// - Throws: The same errors as `acquire`, except `heldByAnother`. If too few nodes are reachable, the call throws

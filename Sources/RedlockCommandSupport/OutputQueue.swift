@@ -1,6 +1,6 @@
 internal import RedlockPlatform
 
-/// A queue of text for a descriptor that may block for ever, such as a pipe that nobody reads or a terminal after
+/// A queue of text for a descriptor that may block forever, such as a pipe that nobody reads or a terminal after
 /// Ctrl-S.
 ///
 /// The queue's own thread writes the text, so that the thread that adds a line never waits. Lines that do not fit are

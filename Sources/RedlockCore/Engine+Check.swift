@@ -19,7 +19,7 @@ enum Standing {
     case queued, asking, held
 }
 
-/// What all contentions have, counted anew.
+/// What all contentions have, counted again.
 struct Census {
     /// Requests that are a head or queued.
     var contenders = 0

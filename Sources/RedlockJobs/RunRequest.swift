@@ -48,7 +48,7 @@ package struct RunRequest: Sendable {
         case notPending
     }
 
-    /// For how long the nodes keep the key of the run: also until the next run is due on a clock that is behind. Nil is for ever.
+    /// For how long the nodes keep the key of the run: also until the next run is due on a clock that is behind. Nil is forever.
     var lifetime: Int64? {
         guard let times = run.times else { return memory }
         return max(memory ?? 0, times.next - times.last + Self.longestClockDifference)

@@ -102,7 +102,7 @@ struct LockReportTests {
         #expect(unlisted.map { $0 != nil } == [false, true])
     }
 
-    @Test("a key without an expiry lasts for ever")
+    @Test("a key without an expiry lasts forever")
     func forever() {
         let key = KeyReport(value: .other([1]), remaining: .forever)
         #expect(LockReport([key, key, key]).remaining == .forever)

@@ -132,7 +132,7 @@ struct TerminalTests {
     }
 
     @Test(
-        "Ctrl-C during the wait ends the script, also if a wrapper passes it on",
+        "Ctrl-C during the wait ends the script, even if a wrapper passes it on",
         .enabled(if: Terminal.isAvailable, "there are no terminals"), arguments: ["run", "acquire"])
     func keyBehindWrapper(verb: String) async throws {
         let cluster = try await startCluster(nodes: 1)

@@ -1,5 +1,5 @@
 /*
- * Preloaded into a program by tests: once the file $HOME/hang exists, each use of a path in $HOME blocks for ever, as on a file
+ * Preloaded into a program by tests: once the file $HOME/hang exists, each use of a path in $HOME blocks forever, as on a file
  * system whose server is gone.
  */
 #define _GNU_SOURCE

@@ -154,7 +154,7 @@ struct DescriptionTests {
         #expect(try await simulator(Simulator.printedRun(in: text)).text.contains("Two clients held"))
     }
 
-    @Test("a script does not wait for the end of a fault that lasts for ever")
+    @Test("a script does not wait for the end of a fault that lasts forever")
     func endlessFault() throws {
         let lines = [("at", "0s kill node 5"), ("at", "0s client 1 acquires"), ("duration", "10s")]
         #expect(try RunDescription(lines).schedule().stopAt == 10 * Format.second)

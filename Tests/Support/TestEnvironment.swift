@@ -19,7 +19,7 @@ enum TestEnvironment {
     }
 
     private static let preparation: Void = {
-        // Reading the option rejects a wrong value, also if no selected test depends on it.
+        // Reading the option rejects a wrong value, even if no selected test depends on it.
         _ = isThorough
         removeContributorSettings()
         keepServerDataInMemory()

@@ -100,7 +100,7 @@ extension Clients {
     /// Dispatch timers on Linux usually come 0.1 to 1 ms late.
     private static var timerLateness: Int64 { 300_000 }
 
-    /// Sets the timer anew. After a change of the client's clock, its next deadline is at another true time.
+    /// Sets the timer again. After a change of the client's clock, its next deadline is at another true time.
     mutating func resetTimer(_ client: Int, timeline: inout Timeline) {
         processes[client].timerAt = Clock.never
         setTimer(client, timeline: &timeline)

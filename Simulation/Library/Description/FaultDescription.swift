@@ -127,7 +127,7 @@ extension FaultDescription {
     func occurrences(
         in options: SimulationOptions, until end: Int64, seed: UInt64, stream: Int
     ) throws -> [(at: Int64, fault: FaultDescription)] {
-        // A mistake is refused for every seed, also if the fault never happens.
+        // A mistake is refused for every seed, even if the fault never happens.
         var lengths = Randomness(seed: seed, purpose: .experiment, index: stream, epoch: -1)
         var widest = try drawingLength(using: &lengths)
         widest.time = "0s"

@@ -135,7 +135,7 @@ extension RunState {
         return update
     }
 
-    /// A deposed primary may answer for ever, but its votes count only until the client's last confirmation runs out.
+    /// A deposed primary may answer forever, but its votes count only until the client's last confirmation runs out.
     private func lastConfirmedTime(of client: Int, onDeposed node: Int) -> Instant {
         guard let deposedAt = visibleDeposal(of: node, for: client) else { return time(of: client) }
         return min(time(of: client), deposedAt + Nanoseconds(SimulationOptions.confirmationLifetime))

@@ -288,7 +288,7 @@ extension Driver {
     }
 
     private func resumeAnswered() {
-        // A manual clock stands still, so the inbox would wait for ever for these callers' next messages.
+        // A manual clock stands still, so the inbox would wait forever for these callers' next messages.
         if !clock.isManual { inbox.withLock { $0.expect(callers: answered.count, at: clock.now()) } }
         for caller in answered { caller.resume() }
         answered.empty()

@@ -24,7 +24,7 @@ package struct NodeRecord: Hashable, Sendable, CustomStringConvertible {
 
     /// The ``NodeFacts/incarnation`` for which the record holds.
     package var incarnation: String
-    /// Random, so that a record which was lost and written anew differs from the old one.
+    /// Random, so that a record which was lost and written again differs from the old one.
     package var id: UInt64
     package var cause: Cause
     /// When a client first noticed the loss, as the time since 1970 on the node's clock.

@@ -18,7 +18,7 @@ package enum Verb: Hashable, Sendable {
     package enum Acquisition: Hashable, Sendable {
         /// Nothing: `SET key ownerID NX PX ttl`. Only for exclusive locks.
         case plain
-        /// It heeds the ``WaitQueue``, and a refusal says who has the key and for how long.
+        /// It respects the ``WaitQueue``, and a refusal says who has the key and for how long.
         case contended
         /// The same. With a grant it accepts this fencing token, if that is higher than its counter.
         case fenced(proposedToken: Int64)

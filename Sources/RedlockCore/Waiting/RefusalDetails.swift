@@ -112,7 +112,7 @@ extension RefusalDetails {
     /// The permits among which the next attempt chooses.
     ///
     /// While some permit may be free, a refusal counts as split votes, and the request tries one permit after the other. It remembers
-    /// those that turn out to be held, so that the search ends. Any other outcome starts the search anew.
+    /// those that turn out to be held, so that the search ends. Any other outcome starts the search again.
     mutating func permitsToTry(of count: UInt16, after previous: UInt16, quorum: Quorum) -> [UInt16] {
         let isNewSearch = splits == 0
         let isPreviousHeld = obstacles.haveQuorum(quorum)

@@ -146,7 +146,7 @@ extension Waiting {
         return true
     }
 
-    /// Without wait queues, the tasks of one process could keep the lock for ever. So after a fallback delay they pause once.
+    /// Without wait queues, the tasks of one process could keep the lock forever. So after a fallback delay they pause once.
     private mutating func turnOfNewHead(_ index: Int, at context: inout Context) -> Turn {
         guard !context.policy.hasQueues,
             contentions[index].busySince <= context.now - context.policy.fallbackDelay

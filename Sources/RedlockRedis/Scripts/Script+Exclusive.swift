@@ -61,7 +61,7 @@ extension Script {
     /// - Returns 1 if a key was deleted, and 0 if not.
     package static let release = Script(
         """
-        -- Most locks have no waiter. Their release comes first, because each call defines the helpers anew.
+        -- Most locks have no waiter. Their release comes first, because each call defines the helpers again.
         local nobodyWaits = #KEYS == 2 and ARGV[4] == '0' and redis.pcall('ZCARD', KEYS[2]) == 0
         if nobodyWaits and redis.pcall('GET', KEYS[1]) == ARGV[1] then
             return redis.call('DEL', KEYS[1])

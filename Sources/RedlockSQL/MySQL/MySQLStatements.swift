@@ -182,7 +182,7 @@ enum MySQLStatements {
         return holders(of: changes.filter { !$0.isAcquire }) + [change] + holders(of: changes.filter(\.isAcquire))
     }
 
-    /// Without contention it is one statement, which locks the row also if it refuses. With contention, a row that another client
+    /// Without contention it is one statement, which locks the row even if it refuses. With contention, a row that another client
     /// is taking is left to that client.
     ///
     /// - Parameter values: The owner ID, the expiry and the holder.

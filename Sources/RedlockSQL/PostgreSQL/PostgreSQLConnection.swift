@@ -248,7 +248,7 @@ extension PostgreSQLConnection {
         case PGRES_PIPELINE_SYNC:
             finishTransaction()
         case PGRES_COPY_IN, PGRES_COPY_OUT, PGRES_COPY_BOTH:
-            // libpq would return this result for ever.
+            // libpq would return this result forever.
             end("the server sent an unexpected COPY response", kind: .turnedAway)
         case PGRES_PIPELINE_ABORTED:
             break

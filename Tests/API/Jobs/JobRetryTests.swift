@@ -148,7 +148,7 @@ struct JobRetryTests {
         await instance.stop()
     }
 
-    @Test("A named run stays done for ever, also after a rerun that fails")
+    @Test("A named run stays done forever, also after a rerun that fails")
     func namedRun() async throws {
         let redlock = try Redlock(nodes: nodes)
         for version in [41, 42] { try await redlock.once("job", run: "v\(version)") { _ in } }

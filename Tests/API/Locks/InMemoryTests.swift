@@ -152,7 +152,7 @@ struct InMemoryTests {
         await redlock.shutdown()
     }
 
-    @Test("fencing tokens rise from holder to holder, also if nodes know a higher number")
+    @Test("fencing tokens rise from holder to holder, even if nodes know a higher number")
     func fencing() async throws {
         let (_, nodes, one) = try make(3) { $0.fencing = true }
         var configuration = Redlock.Configuration()

@@ -57,7 +57,7 @@ struct NodeMemoryTests {
     }
 
     @Test(
-        "A new connection begins the quarantine anew if the record was not stored, unless this user may not store it",
+        "A new connection begins the quarantine again if the record was not stored, unless this user may not store it",
         arguments: [false, true])
     func lostRefusal(isDenied: Bool) throws {
         var memory = NodeMemory()

@@ -52,7 +52,7 @@ final class NodeTrustTests {
         #expect(jobsWait == nil && trust.memory.changeSeenAt == .distantPast)
     }
 
-    @Test("The quarantine begins anew while the node has not replaced its stale record")
+    @Test("The quarantine begins again while the node has not replaced its stale record")
     func staleRecord() {
         let stale = record(of: "earlier")
         show("a", record: stale)
@@ -81,7 +81,7 @@ final class NodeTrustTests {
         #expect(trust.memory.recoveryEnd(for: .job, policy: policy) < now)
     }
 
-    @Test("A quarantine is reported when it begins, begins anew or gets worse")
+    @Test("A quarantine is reported when it begins, begins again or gets worse")
     func reported() {
         show("a", record: record(of: "earlier"))
         advance(seconds: 1)
@@ -102,7 +102,7 @@ final class NodeTrustTests {
         inBatch { trust.recordWriteError("no", isDenied: isDenied, into: &$0) }
         #expect(grantsCountFrom == (isDenied ? now + .seconds(3) : .distantFuture))
         #expect(isDenied ? vote().isQuarantined : vote() == .failed(.errorReply("no")))
-        // The next probe decides whether the quarantine begins anew.
+        // The next probe decides whether the quarantine begins again.
         advance(seconds: 3)
         #expect(grantsCountFrom <= now && (vote() == .granted) == isDenied)
     }

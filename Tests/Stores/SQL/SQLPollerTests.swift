@@ -62,7 +62,7 @@ struct SQLPollerTests {
         #expect(read() == [])
     }
 
-    @Test("Subscriptions are answered in their order, also if one ended meanwhile or the server fails")
+    @Test("Subscriptions are answered in their order, even if one ended meanwhile or the server fails")
     func order() {
         let (poller, pushes) = Self.make()
         for name in ["a", "b"] { poller.subscribe(true, to: Self.key(name)) }

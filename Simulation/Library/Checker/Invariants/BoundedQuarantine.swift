@@ -18,7 +18,7 @@ struct BoundedQuarantine: Monitor {
             guard run.anyFault.active == 0, let start = metAt[node], run.clients[client].beganAt > start,
                 !run.mayHaveJumped(node, for: client)
             else { return }
-            // A client that was still on a deposed primary knows of later locks, and starts the quarantine anew.
+            // A client that was still on a deposed primary knows of later locks, and starts the quarantine again.
             findings.expect(
                 end <= start + run.options.longestQuarantine + SimulationOptions.confirmationLifetime, .recovery,
                 else:
