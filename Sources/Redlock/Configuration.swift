@@ -277,7 +277,8 @@ extension Redlock.Configuration {
         guard key.count <= Limits.resourceBytes else {
             throw RedlockError(
                 .invalidArgument,
-                "the resource name has \(key.count) bytes with its prefix; at most \(Limits.resourceBytes) are allowed")
+                "the resource name is \(key.count) bytes including the key prefix; at most \(Limits.resourceBytes) are allowed"
+            )
         }
         return key
     }
@@ -302,7 +303,7 @@ extension Redlock.Configuration {
 /// Names are stored on the nodes and printed, so a misplaced URL would publish its password.
 func refuseURL(_ name: [UInt8], as role: String) throws(RedlockError) {
     guard let scheme = name.nodeScheme else { return }
-    throw RedlockError(.invalidArgument, "\(role) is a node's URL; choose a name that does not begin with \(scheme)://")
+    throw RedlockError(.invalidArgument, "\(role) is a node URL; choose a name that does not begin with \(scheme)://")
 }
 
 // MARK: - Units

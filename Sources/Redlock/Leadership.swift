@@ -87,5 +87,5 @@ extension Redlock {
 
 extension RedlockError {
     /// The message of the loss by which a leader steps down. Its lease is renewed until the release.
-    static let steppingDown = "the leader steps down for a graceful shutdown"
+    static let steppingDown = "the leader is stepping down for a graceful shutdown"
 }

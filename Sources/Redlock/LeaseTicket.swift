@@ -116,7 +116,8 @@ extension Redlock.Lease {
     public func detach() async throws(RedlockError) -> Redlock.LeaseTicket {
         guard mode == .exclusive, !state.withLock({ $0.hasMinimumHold }) else {
             throw RedlockError(
-                .invalidArgument, "only an exclusive lock of one resource without a minimum hold can become a ticket",
+                .invalidArgument,
+                "only an exclusive lock on one resource, with no minimum hold, can be converted to a ticket",
                 resource: resource)
         }
         try await extend()
@@ -229,7 +230,7 @@ extension Redlock {
         guard origin.keyPrefix == configuration.keyPrefixBytes else {
             throw RedlockError(
                 .invalidArgument,
-                "the ticket was made with the key prefix '\(origin.keyPrefix.printable)'; use the same prefix",
+                "the ticket was issued with the key prefix '\(origin.keyPrefix.printable)'; use the same prefix",
                 resource: ticket.resource)
         }
         guard quorum >= origin.quorum || origin.sharesList(with: self) else {

@@ -33,7 +33,7 @@ extension Quarantine {
         case .dataLoss(.firstUse), .dataLoss(.declaredEmpty): "the server is new, or has restarted without its data"
         case .dataLoss(.lostData): "the server may have lost locks in a restart, a failover or a flush"
         case .dataLoss(.restored): "the server was marked as restored from a backup"
-        case .recovering: "the server is new or has lost data recently, so a job needs the grants of all nodes"
+        case .recovering: "the server is new or has lost data recently, so all nodes must grant a job's lock"
         case .clockJumped(let gain):
             "its clock jumped forward by \(gain.millisecondsRoundedUp) ms, so its locks may have expired early"
         }

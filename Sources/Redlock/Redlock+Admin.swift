@@ -61,7 +61,7 @@ extension AdminRequest.Answers {
             if report.remaining < .forever { report.remaining = max(report.remaining - (now - at), .zero) }
             return .success(report)
         case .failed(let error): return .failure(error.failure)
-        default: return .failure(.protocolViolation("no report on the key"))
+        default: return .failure(.protocolViolation("missing key status"))
         }
     }
 }

@@ -107,11 +107,11 @@ extension Redlock.Configuration {
         let names = resources.names
         guard (1...Limits.names).contains(names.count) else {
             throw RedlockError(
-                .invalidArgument, "\(names.count) resources are given; one lock takes 1 to \(Limits.names)")
+                .invalidArgument, "\(names.count) resources were given; expected 1 to \(Limits.names)")
         }
         if let twice = names.indices.dropFirst().first(where: { names[$0] == names[$0 - 1] }) {
             throw RedlockError(
-                .invalidArgument, "'\(Resource(bytes: names[twice]))' is named twice; name each resource once")
+                .invalidArgument, "'\(Resource(bytes: names[twice]))' is listed twice; remove the duplicate")
         }
         var keys: [[UInt8]] = []
         for name in names { keys.append(try key(of: Resource(bytes: name))) }

@@ -10,7 +10,7 @@ enum BreakCommand {
         options: ReadOnlyClient.options + [
             .init("owner", value: .text("ID"), help: "the owner ID that `redlock status` prints; required").also(
                 "token"),
-            .init("if-holder", value: .text("TEXT"), help: "only if the name of the holder contains TEXT"),
+            .init("if-holder", value: .text("TEXT"), help: "delete only if the holder's name contains TEXT"),
             .init("yes", short: "y", help: "do not ask for confirmation"),
         ],
         notes: """
@@ -26,13 +26,13 @@ enum BreakCommand {
     @MainThread
     private static func run(_ arguments: Arguments) async throws -> Int32 {
         guard !arguments.operands.isEmpty else {
-            throw UsageError("name a resource: redlock break RESOURCE --owner ID")
+            throw UsageError("the resource is missing: redlock break RESOURCE --owner ID")
         }
         guard let ownerID = arguments.value("owner") else {
             throw UsageError("--owner is required; `redlock status` prints it")
         }
         guard arguments.value("if-holder")?.isEmpty != true else {
-            throw UsageError("--if-holder is empty; give a part of the holder's name")
+            throw UsageError("--if-holder is empty; specify part of the holder's name")
         }
         let resource = Resource(all: arguments.operands.map { Resource(bytes: $0) })
         return try await ReadOnlyClient.using(arguments) { readOnlyClient in

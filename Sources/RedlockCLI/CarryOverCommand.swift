@@ -11,11 +11,11 @@ enum CarryOverCommand {
         "carry-over", operands: "[RESOURCE...]", summary: "copies job records and minimum holds to new nodes",
         options: ReadOnlyClient.options + [ClientOptions.quarantine],
         notes: """
-            Give both lists of nodes: REDLOCK_NODES='old,old,old | new,new,new'.
+            Specify both node lists: REDLOCK_NODES='old,old,old | new,new,new'.
             Records and holds are copied to every node that lacks them, old or new.
-            Give a single list to fill an empty replacement server.
+            Specify a single list to populate an empty replacement server.
             Scans all keys unless RESOURCE is given. Safe to run again.
-            exit: 0 the new list has everything, 64 wrong arguments, 69 incomplete
+            exit: 0 everything was copied, 64 wrong arguments, 69 incomplete
             """,
         run: { try await run($0) })
 
@@ -69,7 +69,7 @@ enum CarryOverCommand {
             for (resource, state) in zip(resources, try await redlock.carryOver(resources, recovery: recovery)) {
                 if case .unconfirmed = state.before {
                     Console.complain(
-                        "redlock admin carry-over: '\(resource)' is copied from a minority because some nodes are unavailable; if it is stale, use `redlock break`"
+                        "redlock admin carry-over: '\(resource)' was read from a minority of the nodes because others are unavailable; if it is stale, use `redlock break`"
                     )
                 }
                 switch state.after {
@@ -79,11 +79,11 @@ enum CarryOverCommand {
                 }
             }
         }
-        let list = redlock.lists.isEmpty ? "the only list" : "the new list"
+        let list = redlock.lists.isEmpty ? "the nodes" : "the new list"
         Console.say("job records and minimum holds on a quorum of \(list): \(complete)")
         guard let first = missing.first else { return 0 }
         return fail(
-            "\(missing.count) could not be copied or read, such as '\(first)'; `redlock status` shows its keys. "
+            "\(missing.count) could not be copied or read, including '\(first)'; `redlock status` shows its keys. "
                 + "Any conflicting key must expire first")
     }
 

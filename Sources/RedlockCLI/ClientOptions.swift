@@ -61,7 +61,7 @@ enum ClientOptions {
     /// How long to wait for a lock. The default outlasts a dead holder with this TTL or the default one.
     static func wait(_ arguments: Arguments, ttl: Duration) throws(UsageError) -> Duration {
         guard !arguments.has("nonblock") || !arguments.has("wait") else {
-            throw UsageError("give either --nonblock or --wait: --nonblock is the same as --wait 0s")
+            throw UsageError("--nonblock cannot be combined with --wait; --nonblock is the same as --wait 0s")
         }
         if arguments.value("wait") == "forever" { return forever }
         return arguments.has("nonblock")

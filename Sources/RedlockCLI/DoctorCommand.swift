@@ -8,7 +8,7 @@ enum DoctorCommand {
         options: DoctorArguments.declared,
         notes: """
             This command changes nothing on the nodes and sets no keys.
-            exit: 0 fine, 1 warnings or unknown, 69 no quorum, 64 wrong arguments
+            exit: 0 healthy, 1 warnings or unknown, 69 no quorum, 64 wrong arguments
             example: redlock doctor --node redis://a --node redis://b --node redis://c
             """,
         run: { try await run(try DoctorArguments($0)) })

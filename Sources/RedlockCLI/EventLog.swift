@@ -189,7 +189,8 @@ extension EventLog {
         let message =
             switch delay {
             case .commandStopping: "waiting for the command to stop\(list)\(advice)"
-            case .descendantsWorking: "\(descendants). The lock is held until then, unless you use --release-at-exit"
+            case .descendantsWorking:
+                "\(descendants). The lock is held until they exit, unless you use --release-at-exit"
             case .descendantsStopping: descendants + advice
             case .gracePeriod: "waiting for these processes to stop\(list)"
             }
@@ -201,7 +202,8 @@ extension EventLog {
         switch code {
         case .heldByAnother: "`--wait TIME` waits longer; `redlock status NAME` shows the details"
         case .unavailable, .accessDenied: "run `redlock doctor` to diagnose the nodes"
-        case .expired: "the nodes answer too slowly for this lock: use a longer --ttl and --quarantine, or closer nodes"
+        case .expired:
+            "the nodes respond too slowly for this lock; use a longer --ttl and --quarantine, or closer nodes"
         default: ""
         }
     }
@@ -261,7 +263,8 @@ extension EventLog {
     /// The line that replaces lines that were dropped because nobody read them in time.
     func droppedLine(_ count: Int) -> String {
         guard format == .json else {
-            return "redlock: \(count) \(count == 1 ? "line was" : "lines were") dropped: standard error was not read"
+            return
+                "redlock: \(count) \(count == 1 ? "line was" : "lines were") dropped: standard error was not being read"
         }
         var object = JSONObject(event: "linesDropped")
         object.add("count", value: count)

@@ -30,7 +30,7 @@ enum ForgetCountersCommand {
             First raises each node's low-water mark, which replaces the deleted counters.
             Safe to run while locks are in use, to interrupt, and to run again.
             --rate has no effect on SQL or etcd nodes.
-            exit: 0 done, 69 not finished on some node, 64 wrong arguments
+            exit: 0 done, 69 incomplete on at least one node, 64 wrong arguments
             example: redlock admin forget-counters --older-than 30d --node redis://a
             """,
         run: { try await run($0) })

@@ -29,11 +29,11 @@ struct InheritedDescriptors: Sendable {
     var obstacleToRetry: String? {
         switch numbers.first(where: Self.mayCarryData) {
         case nil: nil
-        case STDIN_FILENO: "a retry would not get its standard input. If COMMAND reads none, add </dev/null"
+        case STDIN_FILENO: "standard input cannot be replayed for a retry. If COMMAND does not read it, add </dev/null"
         case STDOUT_FILENO:
-            "a retry would append to the output of the failed attempt. Redirect any data inside COMMAND; if the output is a log, add 2>&1"
+            "a retry would append to the output of the failed attempt. Move the redirection into COMMAND; if the output is a log, add 2>&1"
         case let number?:
-            "a retry would reuse the inherited descriptor \(number). Redirect inside COMMAND; if COMMAND does not use it, add \(number)<&-"
+            "a retry would reuse the inherited descriptor \(number). Move the redirection into COMMAND; if COMMAND does not use it, add \(number)<&-"
         }
     }
 

@@ -21,7 +21,7 @@ enum ListCommand {
 
     @MainThread
     private static func run(_ arguments: Arguments) async throws -> Int32 {
-        guard arguments.operands.count <= 1 else { throw UsageError("give at most one prefix") }
+        guard arguments.operands.count <= 1 else { throw UsageError("expected at most one prefix") }
         return try await ReadOnlyClient.using(arguments) { client in
             let found = try await client.search(
                 arguments.operands.first ?? [], limit: limit, within: client.searchTime, for: .ownLocksAndJobs)
@@ -29,7 +29,7 @@ enum ListCommand {
             for failure in found.failures { Console.complain("redlock list: \(failure)") }
             let reason = unreadable ?? (found.isCut ? "there are too many keys" : nil)
             guard reason != nil || !client.findsAll(on: found.searched) else { return 0 }
-            Console.complain("redlock list: locks may be missing" + (reason.map { ": \($0); give a prefix" } ?? ""))
+            Console.complain("redlock list: locks may be missing" + (reason.map { ": \($0); specify a prefix" } ?? ""))
             return ExitCode.unavailable
         }
     }

@@ -10,7 +10,7 @@ enum NodeOptions {
 
     /// The settings that say where the locks are.
     static let options = [
-        Option("config", value: .input("FILE"), help: "a file with the variables below (\(Arguments.usualFile))")
+        Option("config", value: .input("FILE"), help: "read the variables below from FILE (\(Arguments.usualFile))")
             .orVariable(
                 "REDLOCK_CONFIG"),
         Option("node", value: .text("URL"), help: "a node; repeat for each node").orVariable(
@@ -36,7 +36,7 @@ enum NodeOptions {
         tls.certificate = arguments.value("tls-cert")
         tls.key = arguments.value("tls-key")
         guard (tls.certificate == nil) == (tls.key == nil) else {
-            throw UsageError("give both --tls-cert and --tls-key, or neither")
+            throw UsageError("--tls-cert and --tls-key must be used together")
         }
         return tls
     }
@@ -56,7 +56,7 @@ enum NodeOptions {
         let nodes = try given(arguments)
         guard nodes != Redlock.NodeList([]) else {
             throw UsageError(
-                "no nodes: give --node redis://host:port for each node, or set REDLOCK_NODES in the environment or in \(Arguments.usualFile)"
+                "no nodes: pass --node redis://host:port for each node, or set REDLOCK_NODES in the environment or in \(Arguments.usualFile)"
             )
         }
         return nodes

@@ -39,7 +39,7 @@ struct OnceOptions: Sendable {
         .init("once-ok", help: "exit with 0 if this run is done, skipped or (with a schedule) in progress elsewhere"),
         .init("attempts", value: .text("COUNT"), help: "maximum attempts per run (7; with --once: no limit)"),
         .init("retry-delay", value: .text("TIME"), help: "pause after a failure; doubles up to 6m (10s)"),
-        .init("starting-deadline", value: .text("TIME"), help: "skip a run that would start over TIME late (none)"),
+        .init("starting-deadline", value: .text("TIME"), help: "skip a run that is more than TIME late (none)"),
     ]
 
     /// Nil if the arguments have no run.
@@ -90,7 +90,7 @@ struct OnceOptions: Sendable {
     private static func checkCombinations(_ arguments: Arguments) throws(UsageError) {
         let given = names.filter(arguments.has)
         guard given.count <= 1 else {
-            throw UsageError("give either --\(given[0]) or --\(given[1]): both name the run")
+            throw UsageError("--\(given[0]) cannot be combined with --\(given[1])")
         }
         if arguments.has("time-zone"), given != ["schedule"] { throw UsageError("--time-zone needs --schedule") }
         if arguments.has("starting-deadline"), given == ["once"] {
@@ -109,7 +109,8 @@ struct OnceOptions: Sendable {
         let times = parts.compactMap { Duration(argument: String($0)) }
         guard times.count == parts.count else {
             throw UsageError(
-                "--every '\(text.withoutCredentials)' is not a period; write 15m, or 1d+3h for every day at 03:00 UTC")
+                "--every '\(text.withoutCredentials)' is not a valid period; use a value such as 15m, or 1d+3h for every day at 03:00 UTC"
+            )
         }
         return (times[0], times.count > 1 ? times[1] : .zero)
     }

@@ -14,7 +14,7 @@ package enum RedlockCommand {
     ]
 
     private static let admin = Program(
-        "redlock admin", summary: "runs rare maintenance tasks on the nodes", version: version,
+        "redlock admin", summary: "runs occasional maintenance tasks on the nodes", version: version,
         subcommands: [CarryOverCommand.subcommand, ForgetCountersCommand.subcommand])
 
     /// The inherited state of the process. It must be used before anything else.

@@ -37,14 +37,14 @@ extension RunCommand {
                         return outcome
                     }
                     func giveUp(_ reason: String) -> Outcome {
-                        log.warning("giving up run '\(attempt.run.name)': \(reason)", event: "givesUp")
+                        log.warning("giving up on run '\(attempt.run.name)': \(reason)", event: "givesUp")
                         return outcome
                     }
                     guard let pause = request.pause(after: attempt, at: WallClock.microseconds / 1_000) else {
                         return giveUp("no attempts left before the next run")
                     }
                     if let obstacle { return giveUp(obstacle) }
-                    guard .now + pause < retriesEnd else { return giveUp("no retry is due within --wait") }
+                    guard .now + pause < retriesEnd else { return giveUp("--wait would expire before the next retry") }
                     job.prepareNextRun()
                 case .declined(let reason):
                     try report(reason, for: request.run, once: once)
@@ -60,7 +60,7 @@ extension RunCommand {
                 let reason =
                     request.timeUntilNextRun == .zero ? "the next run is due" : "the wait for the lock timed out"
                 log.warning(
-                    "giving up run '\(request.run.name.printable)': it is not done, and \(reason)", event: "givesUp")
+                    "giving up on run '\(request.run.name.printable)': it is not done, and \(reason)", event: "givesUp")
                 throw error
             }
             guard once.succeedsIfSkipped else { throw error }
@@ -108,7 +108,7 @@ extension RunCommand {
             throw RedlockError(attemptsExhaustedBy: last, of: options.resource, rerunOption: "--rerun")
         case .done(let success):
             log.leftToOthers(run, of: options.resource, isDone: true, isUnexpected: once.looksManual(after: success))
-        default: log.warning("run \(run) is skipped: --starting-deadline has passed", event: "tooLate")
+        default: log.warning("run \(run) was skipped: --starting-deadline has passed", event: "tooLate")
         }
     }
 

@@ -69,7 +69,7 @@ struct RunCommand {
             }
             guard !options.descriptors.hasSpentInput else {
                 log.warning(
-                    "not starting the command again: its input cannot be read twice. Redirect inside COMMAND",
+                    "not starting the command again: its input cannot be read twice. Move the redirection into COMMAND",
                     event: "givesUp")
                 return outcome
             }
@@ -133,7 +133,7 @@ struct RunCommand {
     func lossWhileSuspended(_ verdict: Verdict) -> RedlockError? {
         guard verdict == .lost else { return nil }
         return RedlockError(
-            .lost, "the lease expired, or nearly did, while the command was suspended", resource: options.resource)
+            .lost, "the lease expired or nearly expired while the command was suspended", resource: options.resource)
     }
 
     /// Prints a line if the nodes take long to store a minimum hold or a run's result, and ends the program if it is asked to end.
@@ -178,11 +178,13 @@ extension RunCommand {
         case .unconfirmed(let signal):
             log.failure(
                 "run not recorded as complete: the command exited with 0 after signal \(signal)", code: "interrupted",
-                hint: "the next start repeats the run; if the command always finishes its work, use --trust-exit-code")
+                hint:
+                    "the next invocation will repeat the run; if the command always finishes its work, use --trust-exit-code"
+            )
         case .cutShort:
             let hasDetached = options.rules.isLeader && job.supervisor.stopRequest == nil
             log.failure(
-                "the command exited with 0, but left processes running that were signalled; their work may be incomplete",
+                "the command exited with 0, but its remaining processes were signalled; their work may be incomplete",
                 code: "interrupted",
                 hint: hasDetached ? "with --forever, run the program in the foreground" : "")
         case .succeeded, .failed, .interrupted, .lost: break

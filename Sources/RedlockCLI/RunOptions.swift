@@ -52,7 +52,7 @@ struct RunOptions: Sendable {
             Option("fencing", help: "get a fencing token in REDLOCK_FENCING_TOKEN"),
             Option("at-least", value: .text("TIME"), help: "hold the lock this long, even if COMMAND exits sooner"),
             Option(
-                "max-hold", value: .text("TIME"), help: "maximum hold time; stops COMMAND just before (no limit)"),
+                "max-hold", value: .text("TIME"), help: "stop COMMAND and release within TIME (no limit)"),
         ].under("The lock") + OnceOptions.options.under("A job that runs once, on one of many machines")
         + [
             Option("forever", help: "wait indefinitely; restart COMMAND after a lost lock"),
@@ -109,12 +109,12 @@ struct RunOptions: Sendable {
         self.command = command
         for other in ["shared", "permits", "at-least"] + OnceOptions.names
         where resource.all.count > 1 && arguments.has(other) {
-            throw UsageError("--\(other) cannot be combined with several resources; name one")
+            throw UsageError("--\(other) cannot be combined with several resources; specify only one")
         }
         once = try OnceOptions(arguments)
         guard conflictExitCode != 0 || !arguments.has("once") else {
             throw UsageError(
-                "--conflict-exit-code 0 cannot be combined with --once, whose exit code 0 means that the run is done; use another code"
+                "--conflict-exit-code 0 cannot be combined with --once, where exit code 0 means that the run is done; use another code"
             )
         }
         // An outer `redlock run` would record exit code 0 as the success of its run.
@@ -138,7 +138,7 @@ struct RunOptions: Sendable {
         let isOnce = OnceOptions.names.contains(where: arguments.has)
         if isOnce, arguments.has("at-least") {
             throw UsageError(
-                "--at-least cannot be combined with a job that runs once: its record keeps it from running again")
+                "--at-least cannot be combined with a job that runs once: the job record already prevents a second run")
         }
         for mode in ["shared", "permits"] where arguments.has(mode) {
             for other in ["exclusive", "shared", "permits", "at-least", "fencing"] + OnceOptions.names
@@ -163,7 +163,7 @@ struct RunOptions: Sendable {
         }
         let next = words.dropFirst().first.map { String(decoding: $0, as: UTF8.self) }
         if let next, next == "-c" || next == "--command" {
-            throw UsageError("unknown option \(next); write RESOURCE -- sh -c 'COMMAND'")
+            throw UsageError("unknown option \(next); use RESOURCE -- sh -c 'COMMAND'")
         }
         let resources = words.prefix { $0 != separator }
         // A name cannot begin with a dash, because it would be an option in the first place.

@@ -9,7 +9,7 @@ enum StatusCommand {
     static let subcommand = Subcommand(
         "status", operands: "[RESOURCE...]", summary: "shows who holds locks, and the results of job runs",
         options: ReadOnlyClient.options + [
-            .init("prefix", value: .bytes("TEXT"), help: "all locks whose names begin with TEXT"),
+            .init("prefix", value: .bytes("TEXT"), help: "show all locks whose names begin with TEXT"),
             .init("max-age", value: .text("TIME"), help: "exit with 0 if the job has succeeded within TIME, else 1"),
             .init("json", help: "print a JSON object for each resource"),
         ],
@@ -26,11 +26,13 @@ enum StatusCommand {
         let asJSON = arguments.has("json")
         let prefix = arguments.bytes("prefix")
         let named = arguments.operands.map { Resource(bytes: $0) }
-        guard prefix != nil || !named.isEmpty else { throw UsageError("name a resource, or give --prefix TEXT") }
-        guard prefix == nil || named.isEmpty else { throw UsageError("give either resources or --prefix") }
+        guard prefix != nil || !named.isEmpty else { throw UsageError("specify a resource or --prefix TEXT") }
+        guard prefix == nil || named.isEmpty else {
+            throw UsageError("resource names cannot be combined with --prefix")
+        }
         let maximumAge = try arguments.time("max-age")
         guard maximumAge == nil || prefix == nil else {
-            throw UsageError("--max-age needs the names of jobs, and cannot be combined with --prefix")
+            throw UsageError("--max-age requires job names and cannot be combined with --prefix")
         }
         return try await ReadOnlyClient.using(arguments) { readOnlyClient in
             if let prefix { return print(try await search(prefix, using: readOnlyClient), asJSON: asJSON) }

@@ -9,7 +9,7 @@ enum TicketCommands {
     static let acquire = Subcommand(
         "acquire", operands: "RESOURCE", summary: "acquires a lock for later steps, and prints its ticket",
         options: [
-            Option("fencing", help: "get a fencing token: `cut -d. -f4` of the ticket"),
+            Option("fencing", help: "add a fencing token to the ticket (`cut -d. -f4`)"),
             // REDLOCK_TTL is chosen for locks that are renewed. It would end a ticket in the middle of its step.
             Option("ttl", value: .text("TIME"), help: "how long the lock lasts (1h)"),
         ] + options(["wait", "nonblock", "conflict-exit-code"]),
@@ -23,7 +23,7 @@ enum TicketCommands {
         run: { try await acquire($0) })
 
     static let extend = Subcommand(
-        "extend", operands: "TICKET", summary: "extends a lock by its ticket, for a full ttl from now",
+        "extend", operands: "TICKET", summary: "extends a ticket's lock to a full ttl from now",
         options: options([]),
         notes: """
             \(ticketNote)
@@ -33,7 +33,7 @@ enum TicketCommands {
         run: { try await extend($0) })
 
     static let release = Subcommand(
-        "release", operands: "TICKET", summary: "releases a lock by its ticket", options: options([]),
+        "release", operands: "TICKET", summary: "releases a ticket's lock", options: options([]),
         notes: """
             \(ticketNote)
             exit: 0 released, 64 wrong arguments, 69 too few nodes answer, 76 the lock had
@@ -46,7 +46,7 @@ enum TicketCommands {
     /// `extend` and `release` dial only once, so that dial must outlast the stalls that other requests get through.
     private static let connectTimeout = Duration.seconds(5)
     private static let ticketNote = """
-        TICKET is what `redlock acquire` printed, or - to read it from standard input.
+        TICKET is the output of `redlock acquire`, or - to read it from standard input.
         For this subcommand, --connect-timeout defaults to \(connectTimeout.argument).
         """
 
@@ -61,7 +61,7 @@ enum TicketCommands {
     @MainThread
     private static func acquire(_ arguments: Arguments) async throws -> Int32 {
         guard let name = arguments.operands.first, arguments.operands.count == 1 else {
-            throw UsageError("name one resource: redlock acquire RESOURCE")
+            throw UsageError("expected one resource: redlock acquire RESOURCE")
         }
         var configuration = try ClientOptions.configuration(arguments)
         configuration.fencing = arguments.has("fencing")
@@ -88,7 +88,7 @@ enum TicketCommands {
             if try await redlock.release(ticket) { return }
             throw RedlockError(
                 .lost,
-                "the ticket's lease had already expired, been released, or been lost by the nodes",
+                "the ticket's lease is no longer held: it expired, was released, or was lost by the nodes",
                 resource: ticket.resource)
         }
     }
@@ -99,12 +99,12 @@ enum TicketCommands {
         _ arguments: Arguments, _ body: (Redlock, LeaseTicket) async throws -> Void
     ) async throws -> Int32 {
         guard let word = arguments.operands.first, arguments.operands.count == 1 else {
-            throw UsageError("give one ticket, as `redlock acquire` printed it, or - for standard input")
+            throw UsageError("expected one ticket from `redlock acquire`, or - for standard input")
         }
         let text = word == [UInt8(ascii: "-")] ? await StandardLine.read() : String(decoding: word, as: UTF8.self)
         // The message does not repeat it: whoever has a ticket can end the lock.
         guard let ticket = LeaseTicket(text) else {
-            throw UsageError("invalid ticket; give the line that `redlock acquire` printed")
+            throw UsageError("invalid ticket; expected the output of `redlock acquire`")
         }
         var configuration = try ClientOptions.configuration(arguments)
         // No attempt outlasts the shortest quarantine, which a slow dial would. A ticket sets no key, so a longer one costs nothing.
@@ -112,13 +112,13 @@ enum TicketCommands {
         if !arguments.has("connect-timeout") { configuration.connectTimeout = connectTimeout }
         let prefix = ticket.keyPrefix
         if prefix != configuration.keyPrefixBytes {
-            Console.complain("redlock: the ticket was made with --key-prefix \(prefix.shellWord); using that prefix")
+            Console.complain("redlock: the ticket was issued with --key-prefix \(prefix.shellWord); using that prefix")
             configuration.keyPrefixBytes = prefix
         }
         return try await using(arguments, configuration: configuration) { redlock, _ in
             if redlock.hasOtherNodes(than: ticket) {
                 Console.complain(
-                    "redlock: the ticket was made with a different node list, or different names for the same nodes")
+                    "redlock: the ticket was issued with a different node list, or different names for the same nodes")
             }
             try await body(redlock, ticket)
             return 0

@@ -4,7 +4,7 @@ import RedlockIO
 /// `redlock help urls`: the forms of a node's URL, and its options.
 enum URLHelp {
     static let subcommand = Subcommand(
-        "urls", summary: "explains the URL of a node, and lists its options", notes: text,
+        "urls", summary: "describes node URLs and their options", notes: text,
         run: { arguments in
             _ = try arguments.words(atMost: 0)
             Console.say(text)

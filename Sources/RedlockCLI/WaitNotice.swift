@@ -85,7 +85,7 @@ struct WaitNotice: Sendable {
 
     private mutating func text(at now: ContinuousClock.Instant) -> String {
         printed = (cause, now)
-        guard let refusal else { return "no quorum of nodes has answered" }
+        guard let refusal else { return "too few nodes have responded" }
         return (refusal.reason ?? "") + refusal.votes.failuresText
     }
 }

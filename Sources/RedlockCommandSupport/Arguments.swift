@@ -57,7 +57,7 @@ package struct Arguments: Sendable {
     /// Throws if a word is a node's URL. As a name, it would be stored and printed with its password, and the node would be missing.
     package static func refuseURLs(_ words: [[UInt8]], as role: String = "an argument") throws(UsageError) {
         guard let scheme = words.compactMap(\.nodeScheme).first else { return }
-        throw UsageError("\(role) is a node's URL (\(scheme)://…); write --node before each URL, or set REDLOCK_NODES")
+        throw UsageError("\(role) is a node URL (\(scheme)://…); put --node before each URL, or set REDLOCK_NODES")
     }
 
     private static let dash = UInt8(ascii: "-")
@@ -78,7 +78,7 @@ package struct Arguments: Sendable {
         let name = text.dropFirst().prefix { $0 != "=" }
         // A long name with one dash would otherwise be read as letters and a value.
         if name.count > 1, declared.contains(where: { $0.name == name }) {
-            throw UsageError("unknown option -\(name.withoutCredentials); write --\(name.withoutCredentials)")
+            throw UsageError("unknown option -\(name.withoutCredentials); did you mean --\(name.withoutCredentials)?")
         }
         var rest = word.dropFirst()
         while let letter = rest.first {
@@ -124,7 +124,7 @@ package struct Arguments: Sendable {
         if case .bytes = kind { return }
         guard let text = String(validating: value, as: UTF8.self) else {
             // The error does not repeat the value, because it may contain a password.
-            throw UsageError("\(source(of: option.name)) is not UTF-8 text")
+            throw UsageError("\(source(of: option.name)) is not valid UTF-8")
         }
         if case .choice(_, let choices) = kind, !choices.contains(text) {
             throw UsageError(
@@ -219,7 +219,7 @@ extension Arguments {
         guard let text = value(name) else { return nil }
         guard let time = Duration(argument: text) else {
             throw UsageError(
-                "\(source(of: name)) '\(text.withoutCredentials)' is not a time; write seconds, or a number and a unit, as in 500ms, 1.5m, 2h"
+                "\(source(of: name)) '\(text.withoutCredentials)' is not a valid duration; use seconds, or a number with a unit, as in 500ms, 1.5m, 2h"
             )
         }
         if let range, !range.contains(time) {

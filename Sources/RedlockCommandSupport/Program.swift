@@ -62,7 +62,7 @@ package struct Program: Sendable {
             word, operands: "SUBCOMMAND [options] [...]", summary: summary, order: .optionsFirst,
             choices: subcommands.map(\.name),
             notes: Page.table(subcommands.map { ($0.name, $0.summary) })
-                + "\n\n`\(name) help SUBCOMMAND` has the details.",
+                + "\n\n`\(name) help SUBCOMMAND` shows the details.",
             run: { try await run($0.operands, siblings: siblings) })
     }
 
@@ -86,7 +86,7 @@ package struct Program: Sendable {
                     case "fish": Console.say(fishCompletion)
                     case let other:
                         throw UsageError(
-                            "name a shell: bash, zsh or fish\(other.map { ", not '\($0.withoutCredentials)'" } ?? "")"
+                            "expected a shell: bash, zsh or fish\(other.map { ", not '\($0.withoutCredentials)'" } ?? "")"
                         )
                     }
                     return 0
@@ -134,7 +134,7 @@ package struct Program: Sendable {
 
             \(Page.table(rows.filter { !maintenance.contains($0.left) }))
             \(apart.isEmpty ? "" : "\nFor maintainers:\n" + Page.table(apart) + "\n")
-            `\(name) help SUBCOMMAND` has the details.
+            `\(name) help SUBCOMMAND` shows the details.
             """ + (notes.isEmpty ? "" : "\n" + notes)
     }
 }
@@ -147,7 +147,7 @@ extension Program {
         let place = ([name] + (subcommand.map { [$0.name] } ?? [])).joined(separator: " ")
         // If the subcommand was help, point to the overview of all subcommands.
         let subject = subcommand.map { $0.name == "help" ? "" : " " + $0.name } ?? ""
-        let help = "`\(name) help\(subject)` has the details"
+        let help = "`\(name) help\(subject)` shows the details"
         guard let subcommand, Self.wantsJSON(subcommand, words: words) else {
             let label = Console.styled("\(place):", style: .bad, on: .errors)
             return Console.complain("\(label) \(error)\n\(help)")

@@ -43,7 +43,7 @@ struct Settings {
         let parts = line.split(separator: UInt8(ascii: "="), maxSplits: 1, omittingEmptySubsequences: false)
         // The message does not repeat the line, because it may contain a password.
         guard parts.count == 2, parts[0].allSatisfy({ (0x41...0x5a).contains($0) || $0 == UInt8(ascii: "_") }) else {
-            throw UsageError("\(position) is not NAME=value, as in REDLOCK_NODES=redis://a,redis://b")
+            throw UsageError("\(position) must have the form NAME=value, as in REDLOCK_NODES=redis://a,redis://b")
         }
         // Read as a part of the value, a comment would silently change the key prefix.
         guard parts[1].firstRange(of: " #".utf8) == nil else {

@@ -1,13 +1,13 @@
 /// Something that must hold after every batch. Most of them say that two parts of the engine agree.
 package enum Invariant: String, CaseIterable, Sendable {
-    case events = "all news of the nodes is routed"
+    case events = "all node events are routed"
     case turns = "all turns are taken"
-    case changes = "every change of a request is followed up"
+    case changes = "every request change is processed"
     case deadline = "the timer tracks every request's deadline"
-    case standing = "a request and its contention agree whether it is queued, asks or holds"
+    case standing = "a request and its contention agree on whether it is queued, acquiring or held"
     case contenders = "every request in a contention is being served"
     case head = "every queue has a head"
-    case heldCount = "the count of leases is that of the held requests"
+    case heldCount = "the lease count equals the number of held requests"
     case backlog = "the backlog has the requests that have something to send"
     case capacity = "nothing waits in the backlog while the nodes have capacity"
     case demand = "the nodes listen if and only if a resource is watched"

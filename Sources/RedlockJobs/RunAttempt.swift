@@ -52,7 +52,7 @@ package struct RunAttempt: Hashable, Sendable {
     /// The attempt as it counts once its lease is over.
     package var afterLease: RunAttempt {
         var attempt = self
-        attempt.outcome = outcome ?? .failed(reason: "its process died or lost the lock, and recorded no outcome")
+        attempt.outcome = outcome ?? .failed(reason: "the process died or lost the lock before recording an outcome")
         return attempt
     }
 }

@@ -56,7 +56,7 @@ struct ArgumentsTests {
         let error = #expect(throws: UsageError.self) {
             try Arguments([[UInt8]("--wait=".utf8) + invalid], options: Self.options)
         }
-        #expect(error?.description == "--wait is not UTF-8 text")
+        #expect(error?.description == "--wait is not valid UTF-8")
     }
 
     @Test(
@@ -78,7 +78,8 @@ struct ArgumentsTests {
             ("--profile=", "it must be calm or wild"), ("-vx", "unknown option -x (in -vx)"),
             ("-vé", "unknown option -é (in -vé)"),
             ("-v=1", "--verbose takes no value"), ("-vo", "-o needs a value: -o FILE"),
-            ("-verbose", "unknown option -verbose; write --verbose"), ("-seed=1", "unknown option -seed; write --seed"),
+            ("-verbose", "unknown option -verbose; did you mean --verbose?"),
+            ("-seed=1", "unknown option -seed; did you mean --seed?"),
             ("-s", "unknown option -s; write --profile calm"),
             ("-vs", "unknown option -s; write --profile calm (in -vs)"),
             ("--shared", "unknown option --shared; write --profile calm"), ("--sha", "unknown option --sha"),
@@ -132,7 +133,7 @@ struct ArgumentsTests {
     func badBareNumbers(_ text: String) throws {
         let arguments = try Arguments([[UInt8]("--wait=\(text)".utf8)], options: Self.options)
         let error = #expect(throws: UsageError.self) { try arguments.time("wait") }
-        #expect(error?.description.contains("write seconds, or a number and a unit") == true)
+        #expect(error?.description.contains("use seconds, or a number with a unit") == true)
     }
 
     @Test("The error for a time out of range names the range in readable units")

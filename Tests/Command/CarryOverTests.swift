@@ -26,7 +26,7 @@ struct CarryOverTests {
         try await new.expect("$RUN --once 2026-12-01 a -- true", exits: 77)
         try await new.expect("$RUN -n $'{b\\xff}:fencing' -- true", exits: 75)
         TestNodes(new)[0].deleteAll()
-        try await old.expect(carry.replacing("|", with: ","), saying: "only list: 3")
+        try await old.expect(carry.replacing("|", with: ","), saying: "of the nodes: 3")
         try await new.expect("$RUN --once 2026-12-01 a -- true", exits: 77)
         try await old.expect("\(carry) ''", exits: 64)
         try await old.expect("\(carry) --key-prefix p $(printf %01024d 0)", exits: 64, saying: "1025 bytes")

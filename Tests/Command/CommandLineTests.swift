@@ -44,7 +44,7 @@ struct CommandLineTests {
         for words in [["help", "foo"], ["foo"], ["help", "run", "sweep"]] {
             let outcome = try await Programs.run([program] + words)
             #expect(outcome.status == .exited(64))
-            #expect(outcome.lines.last?.hasSuffix("help` has the details") == true, "\(outcome.lines)")
+            #expect(outcome.lines.last?.hasSuffix("help` shows the details") == true, "\(outcome.lines)")
         }
         #expect(try await Programs.run([program, "help", "foo"]).lines[0].contains("expected run, "))
     }
@@ -70,7 +70,7 @@ struct CommandLineTests {
             #expect(outcome.status == .exited(64))
             #expect(outcome.lines.count == 1)
             #expect(outcome.lines[0].contains(#""event":"failed","code":"invalidArgument","message":""#))
-            #expect(outcome.lines[0].hasSuffix(#"","hint":"`redlock help run` has the details"}"#))
+            #expect(outcome.lines[0].hasSuffix(#"","hint":"`redlock help run` shows the details"}"#))
         }
         // The library rejects this value, not the argument parser.
         let url = try await CLI.run(["run", "--json", "--node", "http://a", "r", "--", "true"])
@@ -134,12 +134,12 @@ struct CommandLineTests {
             (["run", "--ttl"], "needs a value"),
             (["run", "--nonsense", "r", "--", "true"], "--nonsense"),
             (["run", "--json=yes", "r", "--", "true"], "takes no value"),
-            (["run", "-n", "--wait", "0s", "r", "--", "true"], "give either --nonblock or --wait"),
-            (["run", "-nw5", "r", "--", "true"], "give either --nonblock or --wait"),
+            (["run", "-n", "--wait", "0s", "r", "--", "true"], "--nonblock cannot be combined with --wait"),
+            (["run", "-nw5", "r", "--", "true"], "--nonblock cannot be combined with --wait"),
             (["run", "-E256", "r", "--", "true"], "a number from 0 to 255"),
-            (["run", "-w", "1w", "r", "--", "true"], "write seconds, or a number and a unit"),
-            (["run", "r", "-c", "make all"], "unknown option -c; write RESOURCE -- sh -c 'COMMAND'"),
-            (["run", "-nc", "make all", "r"], "unknown option -c; write RESOURCE -- sh -c 'COMMAND'"),
+            (["run", "-w", "1w", "r", "--", "true"], "use seconds, or a number with a unit"),
+            (["run", "r", "-c", "make all"], "unknown option -c; use RESOURCE -- sh -c 'COMMAND'"),
+            (["run", "-nc", "make all", "r"], "unknown option -c; use RESOURCE -- sh -c 'COMMAND'"),
             (["run", "--nodes", "redis://a", "r", "--", "true"], "unknown option --nodes; use --node URL for each"),
             (["status", "--nodes=redis://a", "r"], "unknown option --nodes; use --node URL for each"),
             (["run", "r", "--", "true"], "no nodes"),

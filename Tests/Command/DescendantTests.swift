@@ -17,7 +17,7 @@ struct DescendantTests {
         let cluster = try await startCluster(nodes: 1)
         let program = try cluster.start("exec $RUN r -- sh -c 'sleep 60 & echo worker $!; exit 3'")
         let worker = try await worker(of: program)
-        await program.skip(to: "\(worker) (sleep). The lock is held until then")
+        await program.skip(to: "\(worker) (sleep). The lock is held until they exit")
         try await cluster.expect("$RUN -n r -- true", exits: 75)
         kill(worker, SIGKILL)
         await program.expect(exit: 3)
@@ -220,7 +220,7 @@ struct DescendantTests {
         let cluster = try await startCluster(nodes: 1)
         let program = try cluster.start("exec $RUN r -- bash -c '\(prefix) sleep 60 &>/dev/null & echo worker $!'")
         let worker = try await worker(of: program)
-        await program.skip(to: "The lock is held until then")
+        await program.skip(to: "The lock is held until they exit")
         kill(worker, SIGKILL)
         await program.expect(exit: 0)
     }

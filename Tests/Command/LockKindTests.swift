@@ -126,7 +126,7 @@ struct LockKindTests {
     @Test(
         "Wrong arguments exit with 64, and the message says what is right",
         arguments: [
-            (["a", "a"], "'a' is named twice"),
+            (["a", "a"], "'a' is listed twice"),
             (["--shared", "a", "b"], "--shared cannot be combined with several resources"),
             (["--every", "15m", "a", "b"], "--every cannot be combined with several resources"),
             (["a", "--wait", "3s"], "-- must follow the resource, not '--wait'; options go before the resource"),

@@ -78,8 +78,8 @@ struct OnceTests {
         "Wrong arguments exit with 64, and the message says what is right",
         arguments: [
             (["--once", ""], "needs a name"), (["--every", "0s"], "from 1 second to 366 days"),
-            (["--every", "15m+"], "is not a period"), (["--every", "15m+15m"], "less than the period"),
-            (["--once", "2026-12-01", "--every", "1d"], "give either --once or --every"),
+            (["--every", "15m+"], "is not a valid period"), (["--every", "15m+15m"], "less than the period"),
+            (["--once", "2026-12-01", "--every", "1d"], "--once cannot be combined with --every"),
             (["--once", "a", "-E", "0"], "means that the run is done"),
             (["--once-ok"], "needs --once"), (["--once-for", "1d"], "needs --once"),
             (["--once-for", "0s", "--once", "2026-12-01"], "it must be from 1s"),
@@ -190,7 +190,7 @@ struct OnceTests {
     func givenUp() async throws {
         let cluster = try await startCluster(nodes: 1)
         cluster.onAll("SET", "r", "another client", "EX", "3600")
-        try await cluster.expect("$RUN -n -E 0 --every 366d r -- true", saying: "giving up run")
+        try await cluster.expect("$RUN -n -E 0 --every 366d r -- true", saying: "giving up on run")
     }
 
     @Test("The exit code 0 after SIGTERM completes a run only with --trust-exit-code")
@@ -214,7 +214,7 @@ struct OnceTests {
     func killed() async throws {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect("$RUN --once v1 r -- sh -c 'kill -9 $PPID'; redis-cli -u $REDLOCK_NODES DEL r")
-        try await cluster.expect("$R status $LOOK r", exits: 1, saying: "running now:  no", "its process died")
+        try await cluster.expect("$R status $LOOK r", exits: 1, saying: "running now:  no", "the process died")
         try await cluster.expect("$RUN r -- $RUN -n --once v1 --once-ok r -- true", exits: 75)
         cluster.onAll("DEL", "r@v1:redlock-run")
         #expect(try await cluster.expect("$RUN --once v1 r -- printenv REDLOCK_ATTEMPT").contains("2"))
@@ -229,7 +229,7 @@ struct OnceTests {
         let job = #"TZ=UTC $RUN --schedule "$(TZ=Asia/Tokyo date '+%M %H') * * *""#
         try await cluster.expect("\(job) a -- true", saying: "started 15 h", "--time-zone")
         #expect(try await cluster.expect("\(job) --time-zone Asia/Tokyo b -- true").isEmpty)
-        try await cluster.expect("\(job) --starting-deadline 1h c -- false", exits: 77, saying: "is skipped")
+        try await cluster.expect("\(job) --starting-deadline 1h c -- false", exits: 77, saying: "was skipped")
         try await cluster.expect("$R status $LOOK c", exits: 1, saying: "last skipped")
         try await cluster.expect("\(job) --time-zone UTC+9 d -- true", exits: 64)
     }

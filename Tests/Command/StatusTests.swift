@@ -95,9 +95,9 @@ struct StatusTests {
     @Test(
         "redlock status exits with 64 and a clear message for invalid arguments",
         arguments: [
-            ([], "name a resource, or give --prefix TEXT"),
-            (["r", "--prefix", "x"], "give either resources or --prefix"),
-            ([String(repeating: "x", count: 1_025)], "the resource name has 1025 bytes"),
+            ([], "specify a resource or --prefix TEXT"),
+            (["r", "--prefix", "x"], "resource names cannot be combined with --prefix"),
+            ([String(repeating: "x", count: 1_025)], "the resource name is 1025 bytes"),
             ([""], "the resource name is empty"),
         ])
     func mistakes(words: [String], message: String) async throws {

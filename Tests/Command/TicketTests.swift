@@ -84,7 +84,7 @@ struct TicketTests {
             #expect(late.lines.first?.contains("ticket's lease") == true)
             let bad = try await CLI.run([step, "nonsense"], on: cluster.urls)
             #expect(bad.status == .exited(64))
-            #expect(bad.lines.first?.hasSuffix("invalid ticket; give the line that `redlock acquire` printed") == true)
+            #expect(bad.lines.first?.hasSuffix("invalid ticket; expected the output of `redlock acquire`") == true)
         }
     }
 

@@ -81,7 +81,7 @@ struct WaitTests {
         RedisNode(server: cluster.nodes[2]).kill()
         // The command is the first client, so its first line names only the short quarantine of new nodes.
         try await cluster.start("exec $R run --node-timeout 10s r -- true").skip(
-            to: "a job needs the grants of all nodes")
+            to: "all nodes must grant")
         let redlock = try Redlock.forTest(cluster.urls)
         try await redlock.withLock("request", waitingUpTo: .seconds(10)) { _ in }
         await redlock.shutdown()

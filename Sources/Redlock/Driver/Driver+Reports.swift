@@ -10,8 +10,8 @@ extension Driver {
         var event = Redlock.Event(kind: .noProgress)
         let due = parts.isEmpty ? "an unknown timer" : parts.joined(separator: ", ")
         event.reason =
-            "internal error: \(Limits.idleTimers) timers in a row changed nothing, and \(due) is still due; "
-            + "please report it with this line"
+            "internal error: \(Limits.idleTimers) consecutive timers made no progress, and \(due) is still due; "
+            + "please report this bug and include this message"
         return event
     }
 
@@ -123,7 +123,7 @@ extension Driver {
         case .clockGained(let node, let gain):
             event = about(.nodeExpiresEarly, node: node)
             event?.reason =
-                "the node's clock gained \(gain.millisecondsRoundedUp) ms on this machine's, so locks there expire early unless they are renewed"
+                "the node's clock gained \(gain.millisecondsRoundedUp) ms relative to the local clock, so its locks expire early unless they are renewed"
         case .keyVanished(let node, let early):
             event = about(.nodeExpiresEarly, node: node)
             event?.reason =

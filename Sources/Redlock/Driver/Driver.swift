@@ -246,7 +246,7 @@ extension Driver {
         case .cancelled:
             failure = error(Refusal(reason: .cancelled, attempts: 0, votes: []), about: resource)
         case .tooMany:
-            let message = "\(Limits.locks) locks are already held or awaited; that is the limit per client"
+            let message = "\(Limits.locks) locks are already held or pending (the per-client limit)"
             failure = RedlockError(.unavailable, message, resource: resource)
         }
         request.finish(.failure(failure))?.resume()

@@ -18,7 +18,7 @@ extension Refusal {
         if isReserved { return "\(lock) is reserved for a client that has waited longer" }
         if isSplit { return "\(lock) is contended" }
         if isForeign {
-            return "\(lock) is blocked by a key of another program. If that key is application data, and not a lock, "
+            return "\(lock) is blocked by another program's key. If that key is application data rather than a lock, "
                 + "set a key prefix on all clients (keyPrefix, --key-prefix)"
         }
         let holder = takenName == nil ? "another client" : "another client or task"
@@ -40,13 +40,13 @@ extension Refusal {
     }
 
     static let overload =
-        "the nodes answer too slowly for this process's request rate; check their latency, or reduce concurrency"
+        "the nodes cannot keep up with this process's request rate; check their latency, or reduce concurrency"
 
     /// More about a vote that this request did not get itself.
     func detail(of vote: Vote) -> String? {
         switch (ahead, vote) {
-        case (.holder, .heldByAnother), (.holder, .notAsked): "this process holds the lock itself"
-        case (.contender, .notAsked): "other tasks of this process are ahead"
+        case (.holder, .heldByAnother), (.holder, .notAsked): "this process already holds the lock"
+        case (.contender, .notAsked): "queued behind other tasks in this process"
         case (_, _): nil
         }
     }

@@ -57,7 +57,7 @@ package struct JobHolder<Held: Lease>: Sendable {
         var failure: RedlockError?
         if outcome == .succeeded, let votes {
             let message =
-                "the run has succeeded, but too few nodes have recorded that: another process may run it again"
+                "the run succeeded, but too few nodes have recorded its completion: another process may run it again"
             failure = error(.notRecorded, message: message, votes: votes)
         }
         report(attempt, error: failure)
@@ -103,7 +103,7 @@ extension JobHolder {
         reportSkip(
             of: ScheduledRun.name(at: skipped.lowerBound),
             reason:
-                "the run was not done in time; the schedule continues with \(ScheduledRun.name(at: skipped.upperBound))"
+                "the run did not complete in time; the schedule continues with \(ScheduledRun.name(at: skipped.upperBound))"
         )
     }
 

@@ -28,13 +28,13 @@ package struct JobRequest: Sendable {
         if let memory, !JobPolicy.timeLimits.contains(memory) {
             throw invalid("the run's retention time is \(memory); it must be from 1 second to 366 days")
         }
-        try refuseURL(Array(run.name.utf8), as: "the name of the run")
+        try refuseURL(Array(run.name.utf8), as: "the run name")
         guard (1...Run.nameBytes).contains(run.name.utf8.count) else {
-            throw invalid("the name of the run has \(run.name.utf8.count) bytes; it must have 1 to \(Run.nameBytes)")
+            throw invalid("the run name is \(run.name.utf8.count) bytes long; it must be 1 to \(Run.nameBytes) bytes")
         }
         guard key.count <= RecordKey.lockBytes else {
             throw invalid(
-                "the name of the job has \(key.count) bytes with its prefix; at most \(RecordKey.lockBytes) are allowed"
+                "the job name is \(key.count) bytes including the key prefix; at most \(RecordKey.lockBytes) are allowed"
             )
         }
         self.resource = resource

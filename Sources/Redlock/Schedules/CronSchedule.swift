@@ -24,7 +24,7 @@ package struct CronSchedule: Hashable, Sendable {
         guard words.count == 5 else {
             throw RedlockError(
                 .invalidArgument,
-                "a schedule has five fields, not \(words.count): minute, hour, day, month and weekday, "
+                "a schedule must have five fields, not \(words.count): minute, hour, day, month and weekday, "
                     + "as in '0 3 * * *'")
         }
         minutes = try Field(words[0], name: "minute", limits: 0...59)
@@ -38,7 +38,7 @@ package struct CronSchedule: Hashable, Sendable {
             throw RedlockError(
                 .invalidArgument,
                 "the day '\(words[2])' with the weekday '\(words[4])' is ambiguous: crontab and Kubernetes disagree on whether "
-                    + "both must match, or either. For either, write ranges without *, as in 1-31/2. For both, write * for "
+                    + "both must match, or either. To match either, use ranges without *, as in 1-31/2. To match both, use * for "
                     + "the weekday, and let the job check it")
         }
     }
@@ -111,7 +111,7 @@ extension CronSchedule {
                     throw RedlockError(
                         .invalidArgument,
                         "the \(name) of the schedule must be from \(limits.lowerBound) to \(limits.upperBound), "
-                            + "written as *, 5, 1-5, 1,3 or */2\(allowsLast ? ", or L for the last" : "")"
+                            + "written as *, 5, 1-5, 1,3 or */2\(allowsLast ? ", or L for the last day" : "")"
                             + (names.isEmpty ? "" : ", or as a name (\(names)); ranges must be ascending"))
                 }
                 for value in values { bits |= 1 << value }

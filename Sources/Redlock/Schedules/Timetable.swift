@@ -17,7 +17,8 @@ package enum Timetable: Sendable {
         }
         guard offset >= .zero, offset < period else {
             throw RedlockError(
-                .invalidArgument, "the offset is \(offset); it must be from zero to less than the period, \(period)")
+                .invalidArgument,
+                "the offset is \(offset); it must be at least zero and less than the period, \(period)")
         }
         self = .every(period.millisecondsRoundedUp, offset: offset.millisecondsRoundedUp)
     }
@@ -69,7 +70,7 @@ package enum Timetable: Sendable {
 
     private func times(at now: Int64) throws(RedlockError) -> DueTimes {
         guard now >= Self.periods.upperBound.millisecondsRoundedUp else {
-            throw RedlockError(.invalidArgument, "the clock of this machine shows the year 1970; set it first")
+            throw RedlockError(.invalidArgument, "the system clock shows the year 1970; set the clock first")
         }
         switch self {
         case .every(let period, let offset): return DueTimes(every: period, offset: offset, at: now)

@@ -84,7 +84,7 @@ package struct NodeError: Error, Hashable, Sendable {
     }
 
     /// The value of the key is too long to be read.
-    package static let tooLong = NodeError(.invalid, "a string that is too long")
+    package static let tooLong = NodeError(.invalid, "string too long")
 
     package var failure: Vote.Failure {
         switch kind {

@@ -37,7 +37,7 @@ package struct Capabilities: Hashable, Sendable {
     /// Why the store can never grant such a lock; nil if it can.
     package func problem(with mode: Mode, ttl: Nanoseconds = .forever) -> String? {
         guard hasAllModes || mode == .exclusive else {
-            return "\(store) supports only exclusive locks of one resource; \(mode.name) needs Redis or Valkey nodes"
+            return "\(store) supports only exclusive locks on one resource; \(mode.name) needs Redis or Valkey nodes"
         }
         guard ttl < shortestTTL else { return nil }
         return "\(store) expires locks in whole seconds; the ttl must be \(shortestTTL.secondsRoundedUp) s or more"
@@ -47,7 +47,7 @@ package struct Capabilities: Hashable, Sendable {
     package func refusal(of command: Command) -> Answer? {
         let reason: String?
         switch command.operation {
-        case .ask(.clock) where !hasWallClock: reason = "the locks of \(store) do not depend on a wall clock"
+        case .ask(.clock) where !hasWallClock: reason = "\(store) locks do not depend on a wall clock"
         case .verb(.acquire(let milliseconds, _)):
             reason = problem(with: command.mode, ttl: .milliseconds(milliseconds))
         case .verb, .write, .ask, .replaceRecord: reason = problem(with: command.mode)

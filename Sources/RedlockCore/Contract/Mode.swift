@@ -23,7 +23,7 @@ package enum Mode: Hashable, Sendable {
         case .exclusive: "an exclusive lock"
         case .shared: "a shared lock"
         case .permit: "a permit"
-        case .several: "a lock of several resources"
+        case .several: "a multi-resource lock"
         }
     }
 }

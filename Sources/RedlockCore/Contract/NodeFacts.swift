@@ -65,7 +65,7 @@ package enum Handshake: Hashable, Sendable {
     /// The server gives no locks, and why.
     case unfit(String)
 
-    static let replica = "the server is a replica; writes go to its primary"
+    static let replica = "the server is a replica; only the primary accepts writes"
 
     /// The facts of a server on which locks can be acquired, or the reason why none can.
     ///

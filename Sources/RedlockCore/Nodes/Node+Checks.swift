@@ -114,7 +114,7 @@ extension Node {
         case .failure(let error):
             disconnect(reason: error.text, kind: .turnedAway, into: &batch)
         case .success(let facts) where facts.name != trust.memory.seen?.name:
-            disconnect(reason: "another server answers on this connection", kind: .turnedAway, into: &batch)
+            disconnect(reason: "the connection now reaches a different server", kind: .turnedAway, into: &batch)
         case .success(let facts):
             outbox.forgetOldWrites(at: sentAt)
             let lastChange = trust.memory.changeSeenAt
@@ -191,7 +191,7 @@ extension Node {
             return disconnect(reason: reason, kind: .unreachable, discardUnsent: !isDeposed, into: &batch)
         }
         guard dial.startedAt < replaceableFrom(batch.policy) else {
-            return disconnect(reason: "the server answers only on a new connection", kind: .unreachable, into: &batch)
+            return disconnect(reason: "the server responds only on a new connection", kind: .unreachable, into: &batch)
         }
         trust.confirmation.confirm(at: dial.startedAt + facts.lookupTime)
         forgetFailedConfirmations(at: batch.context)

@@ -329,7 +329,7 @@ extension Node {
         if nextTimeout(batch.policy) <= receivedUntil {
             timeOutNextCommand(&batch)
         } else if inFlight.silenceDeadline(batch.policy) <= receivedUntil {
-            disconnect(reason: "the server stopped answering", kind: .unreachable, into: &batch)
+            disconnect(reason: "the server stopped responding", kind: .unreachable, into: &batch)
         } else {
             sendDueChecks(isHolding: isHolding, into: &batch)
             if retryDeadline <= batch.now { resend(outbox.takeRetries(at: batch.now), into: &batch) }

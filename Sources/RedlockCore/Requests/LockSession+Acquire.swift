@@ -27,7 +27,7 @@ extension LockSession {
     /// Takes over the lease of a ticket, by one attempt with its owner ID. The command is `extend`, which never sets a key, so it
     /// cannot take what another client has.
     mutating func adopt(_ adoption: Adoption, effects: inout Effects) -> Outcome? {
-        precondition(request.maximumAttempts == 1, "an adoption has one attempt")
+        precondition(request.maximumAttempts == 1, "an adoption must have exactly one attempt")
         self.adoption = adoption
         machine.beginAttempt(as: adoption.ownerID, at: effects.context)
         var command = command(.extend(milliseconds: request.ttl.millisecondsRoundedUp))

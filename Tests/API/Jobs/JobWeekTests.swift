@@ -72,6 +72,6 @@ struct JobWeekTests {
         }
         #expect(events.count { $0.kind == .runSucceeded } > runs.count * 3 / 4)
         #expect(
-            Set(events.map(\.kind)).count == 6 && events.contains { $0.reason?.contains("its process died") == true })
+            Set(events.map(\.kind)).count == 6 && events.contains { $0.reason?.contains("the process died") == true })
     }
 }

@@ -188,7 +188,7 @@ struct LockArgumentTests {
     func tooLongResource() async throws {
         let error = try await refusal(Resource(String(repeating: "x", count: 1_025)))
         #expect(error.code == .invalidArgument)
-        #expect(error.message.contains("has 1025 bytes"))
+        #expect(error.message.contains("is 1025 bytes"))
         #expect(error.message.contains("at most 1024"))
         // The limit counts bytes, not characters.
         #expect(try await refusal(Resource(String(repeating: "é", count: 513))).code == .invalidArgument)
@@ -200,7 +200,7 @@ struct LockArgumentTests {
             isInOrder(try await refusal(Resource(String(repeating: "x", count: 1_018))) { $0.keyPrefix = "locks:" }))
         let error = try await refusal(Resource(String(repeating: "x", count: 1_019))) { $0.keyPrefix = "locks:" }
         #expect(error.code == .invalidArgument)
-        #expect(error.message.contains("has 1025 bytes with its prefix"))
+        #expect(error.message.contains("is 1025 bytes including the key prefix"))
     }
 
     @Test("Nothing can be acquired after the shutdown")

@@ -40,7 +40,7 @@ struct ErrorTests {
             (.failed(.errorReply("OOM")), .errorReply, "OOM"),
             (
                 .failed(NodeError(.replica, "READONLY You can't write").failure), .errorReply,
-                "the server is a replica; writes go to its primary (READONLY You can't write)"
+                "the server is a replica; only the primary accepts writes (READONLY You can't write)"
             ),
             (.failed(.sameServer(as: 2)), .sameServer, "the same server as n:2"),
             (.failed(.protocolViolation("a null")), .errorReply, "unexpected reply: a null"),

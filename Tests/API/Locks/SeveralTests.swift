@@ -151,17 +151,17 @@ struct SeveralTests {
                 _ = try await redlock.acquire(
                     Resource(all: names), ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
             }
-                == "33 resources are given; one lock takes 1 to 32")
+                == "33 resources were given; expected 1 to 32")
         #expect(
             await message {
                 _ = try await redlock.acquire([String](), ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
             }
-                == "0 resources are given; one lock takes 1 to 32")
+                == "0 resources were given; expected 1 to 32")
         #expect(
             await message {
                 _ = try await redlock.acquire(["a", "b", "a"], ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
             }
-                == "'a' is named twice; name each resource once")
+                == "'a' is listed twice; remove the duplicate")
         let plainOnly = "several resources"
         #expect(
             await message {
@@ -175,7 +175,7 @@ struct SeveralTests {
             await message { _ = try await redlock.status(of: Resource(all: names)) }
                 == "expected one resource, but got several")
         let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10), waitingUpTo: .zero, autoRenew: false)
-        #expect(await message { _ = try await lease.detach() }.hasPrefix("only an exclusive lock of one resource"))
+        #expect(await message { _ = try await lease.detach() }.hasPrefix("only an exclusive lock on one resource"))
         await lease.release()
         await redlock.shutdown()
     }

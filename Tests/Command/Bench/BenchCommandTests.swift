@@ -55,7 +55,7 @@ struct BenchCommandTests {
         for (arguments, words) in [
             (["--case", "sick"], "--case is 'sick'; it must be"), (["--rounds", "many"], "must be a number"),
             (["--rounds", "0"], "from 1 to 100"), (["--callers", "1,,2"], "not a list of whole numbers"),
-            (["--time", "soon"], "is not a time"), (["extra"], "unexpected argument 'extra'"),
+            (["--time", "soon"], "is not a valid duration"), (["extra"], "unexpected argument 'extra'"),
             (["--node", "redis://a", "--case", "hung"], "cannot run on nodes given"),
         ] {
             let outcome = try await Programs.run([Programs.bench] + arguments)

@@ -661,7 +661,7 @@ struct StalledNodeTests {
                 Issue.record("no report")
                 return
             }
-            #expect(reason == "the server stopped answering")
+            #expect(reason == "the server stopped responding")
         }
     }
 

@@ -84,7 +84,7 @@ struct RejectedConnectionTests {
         let error = await #expect(throws: RedlockError.self) {
             _ = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .zero)
         }
-        #expect(error?.votes.map(\.detail) == ["the server is a replica; writes go to its primary"])
+        #expect(error?.votes.map(\.detail) == ["the server is a replica; only the primary accepts writes"])
         #expect(events.events.map(\.kind).contains(.nodeQuarantined) == false)
         cluster.nodes[1].command("REPLICAOF", "NO", "ONE")
         await events.wait(for: .nodeQuarantined)

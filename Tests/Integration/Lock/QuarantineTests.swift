@@ -93,7 +93,7 @@ struct QuarantineTests {
         cluster.nodes[0].command("REPLICAOF", "127.0.0.1", "1")
         _ = await redlock.answer()
         await events.wait {
-            $0.kind == .nodeDisconnected && $0.reason == "the server is a replica; writes go to its primary"
+            $0.kind == .nodeDisconnected && $0.reason == "the server is a replica; only the primary accepts writes"
         }
         await redlock.shutdown()
     }

@@ -75,7 +75,7 @@ struct WaitingTests {
             #expect(error?.code == .heldByAnother)
             #expect(error?.message.contains("this process") == true, "\(error?.message ?? "")")
             #expect(error?.message.contains("another client holds the lock") == false)
-            #expect(error?.votes.allSatisfy { $0.detail == "this process holds the lock itself" } == true)
+            #expect(error?.votes.allSatisfy { $0.detail == "this process already holds the lock" } == true)
         }
         let refusal = events.events.last { $0.kind == .refused }
         #expect(refusal?.reason?.contains("this process") == true)

@@ -288,7 +288,7 @@ struct EtcdIdentityTests {
             member.resume()
         }
         #expect(
-            !events.events.contains { $0.reason?.contains("stopped answering") == true },
+            !events.events.contains { $0.reason?.contains("stopped responding") == true },
             "it left within the node timeout")
         await lease.release()
         await redlock.shutdown()

@@ -86,7 +86,7 @@ struct NodeTrust: Sendable {
         -> Vote
     {
         let operation = content.command.operation
-        guard answer.fits(operation) else { return .failed(.protocolViolation("the answer to another command")) }
+        guard answer.fits(operation) else { return .failed(.protocolViolation("does not match the command")) }
         let vote = answer.vote
         // The server confirms the release under its other name.
         if case .verb(.release) = operation { return alias.map { .failed(.sameServer(as: $0.first)) } ?? vote }
