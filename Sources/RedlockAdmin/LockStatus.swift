@@ -259,7 +259,7 @@ extension LockStatus: CustomStringConvertible {
             "nobody holds '\(resource)'; it is reserved for \(waiters.first?.description ?? "a waiting client")"
         case .free: "'\(resource)' is free"
         case .leftover:
-            "'\(resource)' is free; \(someNodes) have a key of \(who), whose attempt is in progress or was abandoned; "
+            "'\(resource)' is free; \(someNodes) have a key set by \(who), whose attempt is in progress or was abandoned; "
                 + (remaining.map { "the key expires in \(Self.seconds($0))" } ?? "the key has no expiry")
         case .split:
             "nobody holds '\(resource)', and \(kind == .exclusive ? "nobody can" : "some clients cannot") acquire it "
@@ -267,7 +267,7 @@ extension LockStatus: CustomStringConvertible {
                 + ": the nodes are split between several attempts"
         default:
             "cannot determine who holds '\(resource)': \(answers) of \(nodes.count) nodes answered"
-                + (owner == nil ? "" : "; \(someNodes) have a key of \(who)")
+                + (owner == nil ? "" : "; \(someNodes) have a key set by \(who)")
         }
     }
 

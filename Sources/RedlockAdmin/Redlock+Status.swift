@@ -72,11 +72,12 @@ extension Redlock {
         else {
             throw RedlockError(
                 .invalidArgument,
-                "the owner ID must have \(Self.ownerIDDigits.lowerBound) to \(Self.ownerIDDigits.upperBound) digits, 0 to 9 and a to f",
+                "the owner ID must have \(Self.ownerIDDigits.lowerBound) to \(Self.ownerIDDigits.upperBound) hexadecimal digits (0-9, a-f)",
                 resource: resource)
         }
         guard holder?.isEmpty != true else {
-            throw RedlockError(.invalidArgument, "the holder's name is empty; give a part of it", resource: resource)
+            throw RedlockError(
+                .invalidArgument, "the holder's name is empty; specify all or part of the name", resource: resource)
         }
         let keys = try resource.all.map(configuration.key)
         var commands: [Command] = []
@@ -86,7 +87,7 @@ extension Redlock {
                 found = try Break(key, reports.map { try? $0.get() }, lists: lists, digits: digits)
             } catch {
                 throw RedlockError(
-                    .invalidArgument, "several owner IDs begin with \(digits): give all \(OwnerID.digits) digits",
+                    .invalidArgument, "several owner IDs begin with \(digits); specify all \(OwnerID.digits) digits",
                     resource: resource)
             }
             if let holder, let name = found?.label, !name.contains(holder) {

@@ -15,7 +15,7 @@ struct EtcdFailure: Error, Hashable, Sendable {
     /// The cluster does not check users yet.
     var hasNoUsers = false
 
-    static let noHeader = EtcdFailure(text: "this is not the JSON gateway of etcd: the response has no header")
+    static let noHeader = EtcdFailure(text: "this is not an etcd JSON gateway: the response has no header")
 }
 
 /// Reads what the gateway answered to a request.
@@ -27,11 +27,11 @@ enum EtcdAnswer {
                 return .failure(
                     EtcdFailure(
                         text:
-                            "with authentication enabled, the JSON gateway of etcd refuses a client certificate that has a common name (CN); "
+                            "with authentication enabled, etcd's JSON gateway rejects a client certificate that has a common name (CN); "
                             + "use a certificate without a CN, and write etcd://user:password@host"))
             }
             let advice = status == 404 ? "; if it is etcd, start it with enable-grpc-gateway" : ""
-            return .failure(EtcdFailure(text: "this is not the JSON gateway of etcd: HTTP status \(status)\(advice)"))
+            return .failure(EtcdFailure(text: "this is not an etcd JSON gateway: HTTP status \(status)\(advice)"))
         }
         // A streamed response has sent its HTTP status already, so it reports errors in its body.
         if let error = value["error"], case .object = error {
@@ -60,7 +60,7 @@ enum EtcdAnswer {
         case 5: return EtcdFailure(text: words, errorKind: .other, isLeaseMissing: true)
         case 7:
             return EtcdFailure(
-                text: "\(words); the user's role needs the permission readwrite for the prefix \(EtcdKeys.prefix)",
+                text: "\(words); the user's role needs readwrite permission on the prefix \(EtcdKeys.prefix)",
                 kind: .denied, errorKind: .denied)
         case 8 where text.contains("space exceeded"):
             return EtcdFailure(text: "\(words); run `redlock doctor` for recovery steps", errorKind: .other)

@@ -14,7 +14,8 @@ enum EtcdCluster {
     static func remarks(status: JSON, hasAllHistory: Bool) -> [NodeFacts.Remark] {
         let size = status.integer("dbSize") ?? 0
         let quota = status.integer("dbSizeQuota") ?? Self.defaultQuotaBytes
-        let risk = "Each lock adds about 300 bytes to the history. At the quota, no lock is granted or renewed."
+        let risk =
+            "Each lock adds about 300 bytes to the history. Once the quota is reached, locks cannot be acquired or renewed."
         let compact = "Start the members with `--auto-compaction-mode=periodic --auto-compaction-retention=5m`."
         var remarks: [NodeFacts.Remark] = []
         if status.elements(of: "errors").contains(where: { $0.compact.contains("NOSPACE") }) {
@@ -24,7 +25,7 @@ enum EtcdCluster {
                     change: "Run `etcdctl compact`, `etcdctl defrag --cluster` and `etcdctl alarm disarm`. \(compact)",
                     costsVote: true))
         } else if quota > 0, size > quota / 4 * 3 {
-            let seen = "the etcd database uses \(size >> 20) MiB, and a quota of \(quota >> 20) MiB is assumed"
+            let seen = "the etcd database uses \(size >> 20) MiB of an assumed \(quota >> 20) MiB quota"
             remarks.append(
                 NodeFacts.Remark(seen: seen, risk: risk, change: "\(compact) Then run `etcdctl defrag --cluster`."))
         } else if hasAllHistory {

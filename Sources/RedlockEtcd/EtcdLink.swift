@@ -195,7 +195,7 @@ extension EtcdLink {
             let isAnchored = value.elements(of: "keys").contains(.string(Base64.encode(EtcdKeys.anchor(of: id))))
             guard isAnchored, value.integer("grantedTTL") == grantedTTL else {
                 return queue.failGrant(
-                    seconds, kind: .other, reason: "another user of etcd has revoked or replaced this client's lease")
+                    seconds, kind: .other, reason: "another etcd client has revoked or replaced this client's lease")
             }
             queue.endGrant(seconds)
         } failed: { [self] kind, failure in

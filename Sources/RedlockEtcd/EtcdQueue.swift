@@ -136,7 +136,7 @@ extension EtcdQueue {
             } else if entries[index].tries == 0 {
                 fail(index, reason: "not sent: too many different TTLs at once")
             } else {
-                fail(index, reason: "the node timeout leaves no time for a required follow-up request")
+                fail(index, reason: "timed out before a required follow-up request could be sent")
             }
         }
     }
@@ -204,7 +204,7 @@ extension EtcdQueue {
                 entries[index].isDelayed = true
             case .instead(let script):
                 entries[index].script = script
-                sendAgain(index, orFailWith: "the key changes too often", at: now)
+                sendAgain(index, orFailWith: "too many concurrent changes to the key", at: now)
             }
         }
     }

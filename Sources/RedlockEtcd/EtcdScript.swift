@@ -267,7 +267,7 @@ extension EtcdScript {
         if response["response_put"] != nil { return .granted }
         let stored = response.pair.flatMap { token(of: $0.value) }
         return stored.map { .tooLow($0) }
-            ?? .failed(.other, "the fencing counter or the low-water mark is not a number of \(digits) digits")
+            ?? .failed(.other, "the fencing counter or the low-water mark is not a \(digits)-digit number")
     }
 }
 

@@ -106,7 +106,9 @@ extension EventLoop {
         wakeNow()
     }
 
-    package func preconditionOnLoop() { precondition(thread == .current, "the event loop is used by another thread") }
+    package func preconditionOnLoop() {
+        precondition(thread == .current, "the event loop was accessed from the wrong thread")
+    }
 
     /// Stops the loop at the end of this iteration, and releases the handlers.
     package func stop() {

@@ -7,5 +7,5 @@ package enum LowWaterMark {
     package static let highest = Limits.fencingProposal
 
     package static let refusal =
-        "the low-water mark of the fencing counters is not a whole number up to \(highest) in the expected format. Correct it first: docs/operations/maintenance.md"
+        "the low-water mark of the fencing counters is malformed or exceeds \(highest). Correct it first; see docs/operations/maintenance.md"
 }

@@ -35,14 +35,14 @@ package struct NodeLists: Sendable {
     private static func check(_ parts: [[String]]) throws(NodeAddress.ParseError) {
         func error(_ text: String) -> NodeAddress.ParseError { NodeAddress.ParseError(description: text) }
         guard parts.contains(where: { !$0.isEmpty }) else {
-            throw error("no nodes are given; at least one is required")
+            throw error("no nodes specified; at least one is required")
         }
         guard parts.allSatisfy({ !$0.isEmpty }) else {
             throw error(
                 "the \(parts[0].isEmpty ? "old" : "new") list of nodes is empty; each list needs at least one node")
         }
         if let long = parts.first(where: { $0.count > Limits.nodes }) {
-            throw error("\(long.count) nodes are given; at most \(Limits.nodes) are allowed")
+            throw error("\(long.count) nodes specified; at most \(Limits.nodes) are allowed")
         }
     }
 
@@ -52,7 +52,7 @@ package struct NodeLists: Sendable {
             guard addresses.count < Limits.nodes else {
                 throw NodeAddress.ParseError(
                     description:
-                        "the old and the new list have more than \(Limits.nodes) nodes together; replace fewer at a time"
+                        "the old and new lists have more than \(Limits.nodes) nodes in total; replace fewer at a time"
                 )
             }
             addresses.append(address)
@@ -61,12 +61,12 @@ package struct NodeLists: Sendable {
         // Two databases of one server are not independent nodes.
         guard !list.contains(known) else {
             throw NodeAddress.ParseError(
-                description: "the node \(address) is given twice; a quorum needs independent nodes")
+                description: "the node \(address) is listed twice; a quorum needs independent nodes")
         }
         // Clients that know only one of the lists would look for the lock in another database.
         guard addresses[known] == address else {
             throw NodeAddress.ParseError(
-                description: "the node \(address) is in both lists with different URLs; write the same URL in both")
+                description: "the node \(address) is in both lists with different URLs; use the same URL in both")
         }
         return known
     }

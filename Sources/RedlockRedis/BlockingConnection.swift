@@ -135,7 +135,7 @@ package struct BlockingConnection: ~Copyable {
     private static func failure(_ number: Int32) -> Failure {
         switch number {
         case ECONNREFUSED: .refused
-        case EMFILE, ENFILE: .noDescriptor(describeError(number))
+        case EMFILE, ENFILE: .noDescriptor("cannot create a socket: \(describeError(number))")
         default: .unreachable(describeError(number))
         }
     }

@@ -133,7 +133,7 @@ extension NodeConnection {
     private func readHandshake(_ reply: Reply) {
         guard reply != .tooLong else {
             return socket.end(
-                "protocol error: a reply of more than \(ReplyReader.maximumReplyBytes) bytes", kind: .turnedAway)
+                "protocol error: reply exceeds \(ReplyReader.maximumReplyBytes) bytes", kind: .turnedAway)
         }
         guard let command = opening?.unanswered.popFirst() else { return }
         if case .error(let text) = reply { readError(text, to: command) }

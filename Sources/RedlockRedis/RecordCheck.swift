@@ -28,5 +28,5 @@ struct RecordCheck {
 }
 
 extension ReplyReader.ProtocolError {
-    static let recordChanged = Self(description: "the key \(NodeRecord.name) has changed, as after FLUSHALL")
+    static let recordChanged = Self(description: "the key \(NodeRecord.name) has changed, possibly because of FLUSHALL")
 }

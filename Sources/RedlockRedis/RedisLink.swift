@@ -65,7 +65,9 @@ final class RedisLink {
 
     private func find(by lookup: any Lookup, keys: KeySpace) {
         self.lookup = lookup
-        guard known.admitLookup() else { return fail(LinkFailure("the primary changes too often", kind: .notReady)) }
+        guard known.admitLookup() else {
+            return fail(LinkFailure("the primary is changing too often", kind: .notReady))
+        }
         lookup.start { [self] result in
             do throws(LinkFailure) {
                 let servers = try result.get()
@@ -107,9 +109,10 @@ final class RedisLink {
             (facts.followingReplicas ?? 0) < required
         {
             let reason =
-                "the Sentinel \(servers.informant) reaches fewer than half of the Sentinels, and its primary has lost a replica"
+                "possible network partition: Sentinel \(servers.informant) can reach fewer than half of all Sentinels, and the primary it reports has lost a replica"
             return fail(
-                LinkFailure("\(reason); if the others were removed permanently, run SENTINEL RESET", kind: .notReady))
+                LinkFailure(
+                    "\(reason); if the other Sentinels were removed permanently, run SENTINEL RESET", kind: .notReady))
         }
         guard connection.keys.isOnCluster, known.partitionCheck != .passed else {
             return handler(.connected(handshake))

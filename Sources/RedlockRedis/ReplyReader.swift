@@ -115,7 +115,7 @@ protocol ReplySource {
             let limit = content == .answers ? Self.maximumReplyBytes : Self.maximumPageBytes
             let isTooLong = content != .anything && bytesSinceReply > limit
             if isTooLong, !skipString() {
-                throw ProtocolError(description: "a reply of more than \(limit) bytes")
+                throw ProtocolError(description: "reply exceeds \(limit) bytes")
             }
             return nil
         }
@@ -166,7 +166,7 @@ protocol ReplySource {
         // hiredis reports this if `createArray` returns nil.
         if text == "Out of memory" {
             return ProtocolError(
-                description: "an array of more than \(Self.maximumElements) elements, or \(Self.maximumDepth) deep")
+                description: "array exceeds \(Self.maximumElements) elements or \(Self.maximumDepth) levels of nesting")
         }
         return ProtocolError(description: text.isEmpty ? "not the Redis protocol" : text.printable)
     }

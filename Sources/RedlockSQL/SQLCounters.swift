@@ -28,7 +28,7 @@ package enum SQLCounters {
         let table = try SQLTable.open(address)
         let versionRow = try table.run("SELECT (\(table.clock)), number FROM \(table.name) WHERE resource = ''")
         guard let now = versionRow[0], let lowWaterMark = versionRow[1] else {
-            throw SQLTable.Failure("the table lacks its version row")
+            throw SQLTable.Failure("the table's version row is missing")
         }
         guard lowWaterMark <= LowWaterMark.highest else { throw SQLTable.Failure(LowWaterMark.refusal) }
         let horizon = min(cutoff, now - age.count / 1_000)

@@ -42,10 +42,11 @@ extension Handshake {
         if let problem { return "cannot store locks: \(problem.excerpt())" }
         guard let version else { return SQLServer.versionRowMissing }
         guard version != SQLServer.tableVersion else { return nil }
-        return "the table redlock has another version's format; this client needs '\(SQLServer.tableVersion)'"
+        return "the table redlock has an incompatible format; this client needs '\(SQLServer.tableVersion)'"
     }
 
     private static let notDurable = NodeFacts.Remark(
-        seen: "the server can lose commits in a crash", risk: "After each restart, new locks wait for a quarantine.",
-        change: "Check the settings that docs/stores.md lists under Durability.")
+        seen: "the server can lose commits in a crash",
+        risk: "After each restart, new locks wait until the quarantine ends.",
+        change: "Check the settings listed under Durability in docs/stores.md.")
 }

@@ -7,8 +7,8 @@ struct SQLServer {
     /// the fencing counters, and its `holder` is the ``NodeRecord``.
     static let tableVersion = "redlock table version 2"
     /// Without the key, two clients could each insert a row for one lock.
-    static let keyMissing = "the table redlock lacks its primary key; ALTER TABLE redlock ADD PRIMARY KEY (resource)"
-    static let versionRowMissing = "the table redlock has been emptied; `redlock init` repairs it"
+    static let keyMissing = "the table redlock has no primary key; run ALTER TABLE redlock ADD PRIMARY KEY (resource)"
+    static let versionRowMissing = "the table redlock has been emptied; run `redlock init` to repair it"
     static let locked =
         "another session has locked the row or the table for too long; if it is a backup, exclude the table redlock"
 

@@ -52,7 +52,7 @@ struct SQLCommandTests {
         try server.administrate("BEGIN; UPDATE redlock SET token = 'redlock table version 0'; COMMIT")
         let other = try await Self.redlock("init", "--node", admin)
         #expect(other.status == .exited(69))
-        #expect(other.text.contains("another version"), "\(other.text)")
+        #expect(other.text.contains("incompatible format"), "\(other.text)")
     }
 
     @Test("redlock doctor reports a node's durability, its permissions and its settings", arguments: SQLStore.allCases)
@@ -84,7 +84,7 @@ struct SQLCommandTests {
 
         server.kill()
         let gone = try await examine()
-        #expect(gone.text.contains("the server refuses the connection"), "\(gone.text)")
+        #expect(gone.text.contains("the server refused the connection"), "\(gone.text)")
     }
 
     @Test("redlock status says who holds a lock", arguments: SQLStore.allCases)

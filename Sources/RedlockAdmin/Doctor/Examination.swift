@@ -58,7 +58,7 @@ package final class Examination: Sendable {
             throw OutOfResources(description: error.description)
         }
         for case .failure(.connection(.noDescriptor(let text))) in found {
-            throw OutOfResources(description: "cannot open a file descriptor: \(text)")
+            throw OutOfResources(description: text)
         }
         return zip(addresses, found).map { address, outcome in
             var report = NodeReport(node: address.description, host: address.host, outcome: outcome)

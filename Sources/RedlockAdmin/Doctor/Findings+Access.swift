@@ -23,7 +23,7 @@ extension NodeFindings {
                 Finding(
                     .note, code: .noPassword, seen: "the server requires no password", risk: risk,
                     change:
-                        "Create a user for the lock, and disable the default user (docs/operations/checklist.md#access)."
+                        "Create a user for Redlock, and disable the default user (docs/operations/checklist.md#access)."
                 )
             ]
         }

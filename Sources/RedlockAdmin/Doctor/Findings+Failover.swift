@@ -6,7 +6,7 @@ extension NodeFindings {
         guard replicas != 0 else {
             return Finding(
                 .warning, code: .noReplica, seen: "the primary has no replica",
-                risk: "If the primary fails, there is no failover, and all locks stop.", change: "Attach a replica.")
+                risk: "If the primary fails, no lock can be acquired or renewed.", change: "Attach a replica.")
         }
         let setting = topology.shards == nil ? "down-after-milliseconds" : "cluster-node-timeout"
         guard let detection = topology.detectionTime else {
@@ -29,7 +29,7 @@ extension NodeFindings {
             .warning, code: .slowFailover, seen: seen,
             risk: "Holders with a TTL of \(expected.ttl.secondsText) lose their locks, and are stopped.",
             change:
-                "Use a TTL of \(ttl.secondsText) (--ttl \(ttl.secondsRoundedUp)s); a crashed holder then blocks others that long. "
+                "Use a TTL of \(ttl.secondsText) (--ttl \(ttl.secondsRoundedUp)s); a crashed holder then blocks others for that long. "
                 + "Or lower `\(setting)`: 10000 suits the default TTL.")
     }
 

@@ -40,7 +40,8 @@ extension NodeFindings {
             return [
                 Finding(
                     .problem, code: .unidentified, seen: "this user cannot detect restarts and failovers",
-                    risk: "Clients refuse this node.", change: "Add \(permission) to the user's ACL.", costsVote: true)
+                    risk: "Clients will not use this node.", change: "Add \(permission) to the user's ACL.",
+                    costsVote: true)
             ]
         }
         var findings: [Finding] = []
@@ -89,7 +90,7 @@ extension NodeFindings {
             return Finding(
                 .unknown, code: .evictionUnknown, seen: "the eviction policy could not be read",
                 risk: risk,
-                change: "Check in the service's settings that the eviction policy is `noeviction`.")
+                change: "Check that your provider's eviction policy is set to `noeviction`.")
         case (let policy?, 0):
             return Finding(
                 .note, code: .wouldEvict, seen: "the eviction policy is \(policy), but maxmemory is not set",
@@ -133,7 +134,7 @@ extension NodeFindings {
                     risk:
                         "When memory is full, the server refuses locks (OOM) or evicts keys, depending on the "
                         + "policy.",
-                    change: "Raise `maxmemory`, or find out what uses the memory (redis-cli --bigkeys)."))
+                    change: "Raise `maxmemory`, or find out what is using the memory (redis-cli --bigkeys)."))
         }
         return findings
     }
@@ -146,7 +147,7 @@ extension NodeFindings {
         else { return [] }
         let change =
             switch refusal.prefix(while: { $0 != " " }) {
-            case "OOM": "Raise `maxmemory`, or find out what uses the memory (redis-cli --bigkeys)."
+            case "OOM": "Raise `maxmemory`, or find out what is using the memory (redis-cli --bigkeys)."
             case "MISCONF":
                 "Check the server's log and disk: a snapshot or the append-only file cannot be "
                     + "written. To switch snapshots off, set `save \"\"`."

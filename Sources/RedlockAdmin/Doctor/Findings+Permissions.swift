@@ -16,7 +16,7 @@ extension NodeFindings {
         if !needed.isEmpty {
             findings.append(
                 Finding(
-                    .problem, code: .permissionsMissing, seen: "this user may not \(uses(of: needed))",
+                    .problem, code: .permissionsMissing, seen: "this user is not allowed to \(uses(of: needed))",
                     risk: needed[0].loss,
                     change: grant(needed), costsVote: true))
         }
@@ -24,7 +24,7 @@ extension NodeFindings {
             findings.append(
                 Finding(
                     group[0].need == .optional ? .note : .warning, code: .permissionsWanted,
-                    seen: "this user may not \(uses(of: group))",
+                    seen: "this user is not allowed to \(uses(of: group))",
                     risk: group[0].loss, change: grant(group)))
         }
         let restricted = missing.filter { if case .otherNames = $0.verdict { true } else { false } }
@@ -41,19 +41,19 @@ extension NodeFindings {
         guard expected.knowsPrefix else {
             return Finding(
                 .unknown, code: .otherNames,
-                seen: "this user may not use \(names), a test name chosen by the doctor",
+                seen: "this user is not allowed to use \(names), a test name chosen by the doctor",
                 risk: "Access to your own lock names was not checked.",
                 change: "Specify the prefix of your lock names: --key-prefix lock:")
         }
         return isOfKeys
             ? Finding(
-                .problem, code: .otherNames, seen: "this user may not use \(names)",
+                .problem, code: .otherNames, seen: "this user is not allowed to use \(names)",
                 risk: "Its vote does not count for locks with this prefix.",
-                change: "Grant the keys, `~PREFIX*`, and their channels, `&redlock:PREFIX*`.", costsVote: true)
+                change: "Grant access to the keys (`~PREFIX*`) and channels (`&redlock:PREFIX*`).", costsVote: true)
             : Finding(
-                .warning, code: .otherNames, seen: "this user may not use \(names)",
+                .warning, code: .otherNames, seen: "this user is not allowed to use \(names)",
                 risk: "A release does not wake waiting clients: they retry about once a second.",
-                change: "Grant the channels: `&redlock:PREFIX*`.")
+                change: "Grant access to the channels: `&redlock:PREFIX*`.")
     }
 
     private static func uses(of permissions: [Permission]) -> String {
@@ -62,7 +62,7 @@ extension NodeFindings {
 
     private static func grant(_ permissions: [Permission]) -> String {
         "Grant \(permissions.map(\.rule).joined(separator: " ")) to this user (ACL SETUSER). "
-            + "docs/operations/checklist.md has the whole rule."
+            + "See docs/operations/checklist.md for the full ACL rule."
     }
 
     /// The permissions, grouped by the loss that their absence causes.

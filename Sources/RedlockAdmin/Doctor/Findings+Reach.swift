@@ -21,13 +21,13 @@ extension NodeFindings {
                 .nameUnknown, "the host name lookup timed out after \(time)", "Check the DNS.")
         case .connection(.refused):
             return finding(
-                .refused, "the server refuses the connection",
+                .refused, "the server refused the connection",
                 "Check that the server is running and listening on "
                     + "this address and port (`bind`, `port`).")
         case .connection(.unreachable(let text)), .connection(.noDescriptor(let text)):
             return finding(
                 .unreachable, "the server cannot be reached (\(text))",
-                "Check the network, or the path of the socket.")
+                "Check the network, or the socket path.")
         case .connection(.connectTimedOut):
             return finding(
                 .timedOut, "the connection attempt timed out after \(time)",
@@ -46,22 +46,22 @@ extension NodeFindings {
         case .connection(.notRedis(let text)):
             return finding(
                 .notRedis, "the server does not speak the Redis protocol (\(text))",
-                "Correct the address. For a server with TLS, write rediss://.")
+                "Correct the address. If the server requires TLS, use rediss://.")
         case .connection(.tls(let failure)):
             return tls(failure)
         case .speaksTLS:
             return finding(
                 .tlsNeeded, "this port requires TLS, but the URL does not enable it",
-                "Write rediss:// (this program needs to be built with TLS), or give the plain port.")
+                "Use rediss:// (requires a build with TLS), or connect to the non-TLS port.")
         case .turnedAway(let text):
             return finding(
-                .turnedAway, "the server refuses this client (\(text))",
+                .turnedAway, "the server rejected this client (\(text))",
                 "For protected mode, create users with passwords and set `user default off`. For too many clients, "
                     + "raise `maxclients`."
             )
         case .givesNoLocks(let text):
             return finding(
-                .turnedAway, "the server refuses this client (\(text))",
+                .turnedAway, "the server rejected this client (\(text))",
                 "Check the URL and the user's permissions. docs/stores.md and docs/operations/topologies.md list them.")
         case .noPrimary(let text):
             return finding(
@@ -71,7 +71,7 @@ extension NodeFindings {
             return finding(
                 .proxy,
                 "the server answers PING but closes the connection on INFO, as twemproxy does",
-                "Locks do not work through such a proxy. Give the address of a server behind it.")
+                "Locks do not work through such a proxy. Connect directly to a server behind it.")
         case .signIn(let text):
             return finding(
                 .signIn, "authentication failed (\(text))",

@@ -11,7 +11,7 @@ extension NodeFindings {
                     .problem, code: .sentinel, seen: "this is a Sentinel, not a server",
                     risk: "It stores no keys, so its vote does not count.",
                     change:
-                        "Name all Sentinels and the primary in one URL: redis+sentinel://a:26379,b:26379,c:26379/NAME",
+                        "List all Sentinels and the primary's name in one URL: redis+sentinel://a:26379,b:26379,c:26379/NAME",
                     costsVote: true)
             ]
         case .standalone, .cluster, nil: break
@@ -21,7 +21,7 @@ extension NodeFindings {
                 Finding(
                     .problem, code: .replica, seen: "the server is a replica",
                     risk: "Replicas reject writes (READONLY).",
-                    change: "Give the address of the primary.", costsVote: true)
+                    change: "Connect to the primary instead.", costsVote: true)
             ]
         }
         guard let replicas = server.replicas, replicas > 0 else { return [] }
@@ -40,9 +40,9 @@ extension NodeFindings {
                 .note, code: .hasReplicas, seen: seen,
                 risk:
                     "Its failover time is unknown; the default TTL survives about 20 s. After a failover, clients with a stale "
-                    + "DNS entry may go on locking on the old primary.",
+                    + "DNS entry may keep acquiring locks on the old primary.",
                 change:
-                    "Make sure that a failover stops the old primary. `min-replicas-to-write 1` does that, at a price: a primary "
+                    "Make sure that a failover stops the old primary. `min-replicas-to-write 1` does that, but a primary "
                     + "without a replica refuses all writes. With a single replica, each failover then stops all holders, so set "
                     + "it only with two or more."
             )
@@ -55,14 +55,14 @@ extension NodeFindings {
         let entries = topology.primaries.map { "\($0.server)\($0.tag.isEmpty ? "" : " (keys begin with \($0.tag))")" }
         let kind = topology.shards.map { "a cluster of \($0) \($0 == 1 ? "shard" : "shards")" } ?? "a set of Sentinels"
         let times = expected.policy.times
-        let event = topology.shards == nil ? "a failover" : "a failover or a move of the hash slot"
+        let event = topology.shards == nil ? "a failover" : "a failover or a slot migration"
         var findings = [
             Finding(
                 .note, code: .topology,
                 seen: "this node is \(kind), with the locks on \(entries.joined(separator: ", "))",
                 risk: expected.policy.quarantines
                     ? "After \(event), requests wait for \(times.request.secondsText), and jobs for \(times.job.secondsText)."
-                    : "With the quarantine off, \(event) can give a lock two holders.",
+                    : "With the quarantine off, \(event) can let two clients hold the same lock.",
                 change: expected.policy.quarantines
                     ? "Nothing." : "Leave the quarantine on.")
         ]
@@ -72,7 +72,8 @@ extension NodeFindings {
                 Finding(
                     .warning, code: .partlyDown,
                     seen: "\(topology.silentSentinels) of the Sentinels cannot be reached by the others",
-                    risk: "Without half of the Sentinels, no client can connect, and no failover is possible.",
+                    risk:
+                        "If more than half of the Sentinels are down, clients cannot connect and failover is impossible.",
                     change: "Start the missing Sentinels."))
         }
         if !topology.missing.isEmpty {
@@ -80,7 +81,7 @@ extension NodeFindings {
                 Finding(
                     .warning, code: .partlyDown,
                     seen: "partitions \(topology.missing) have no reachable primary",
-                    risk: "Their locks are neither granted nor renewed.",
+                    risk: "Locks in these partitions cannot be acquired or renewed.",
                     change: "Check their shards: redis-cli --cluster check"))
         }
         return findings

@@ -13,7 +13,7 @@ extension NodeFindings {
                 Finding(
                     .problem, code: .tlsExpired,
                     seen: "the certificate of '\(subject)' expired \((Nanoseconds.zero - left).text) ago",
-                    risk: "Only clients that accept any certificate connect.", change: change)
+                    risk: "Only clients that skip certificate verification can connect.", change: change)
             ]
         }
         return [
@@ -30,7 +30,7 @@ extension NodeFindings {
             Finding(
                 .note, code: .plainPort, seen: "the server also accepts connections without TLS, on port \(port)",
                 risk: "A client with a redis:// URL sends the password in clear text.",
-                change: "Set `port 0` when no client needs the plain port any more.")
+                change: "Set `port 0` once all clients use TLS.")
         ]
     }
 
@@ -56,12 +56,13 @@ extension NodeFindings {
         case .notYetValid: return finding(.tlsExpired, "Check this machine's clock.")
         case .clientCertificate:
             return finding(
-                .tlsClient, "Give a certificate that the server accepts, and its key (`--tls-cert`, `--tls-key`).")
-        case .plainServer: return finding(.tlsPlain, "Write redis://, or correct the port (`tls-port`).")
+                .tlsClient,
+                "Specify a client certificate that the server trusts, and its key (`--tls-cert`, `--tls-key`).")
+        case .plainServer: return finding(.tlsPlain, "Use redis://, or correct the port (`tls-port`).")
         case .noCommonProtocol:
             return finding(
                 .tlsFailed,
-                "Allow TLS 1.2 or 1.3 (`tls-protocols`). If the server requires a client certificate, give one.")
+                "Allow TLS 1.2 or 1.3 (`tls-protocols`). If the server requires a client certificate, specify one.")
         case .settings: return finding(.tlsFailed, "Correct the TLS files.")
         case .closed, .other: return finding(.tlsFailed, "Check the server log.")
         }

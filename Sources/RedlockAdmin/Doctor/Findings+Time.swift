@@ -65,7 +65,7 @@ extension NodeFindings {
                 .note, code: .clockUnclear,
                 seen: "the clock offset can only be measured to within "
                     + "± \(clock.uncertainty.text)",
-                risk: "A wrong clock would not be noticed.", change: "Run the doctor on a machine that is closer.")
+                risk: "Clock skew may go undetected.", change: "Run the doctor on a machine closer to the node.")
         ]
     }
 }

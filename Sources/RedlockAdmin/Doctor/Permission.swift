@@ -42,7 +42,7 @@ package struct Permission: Hashable, Sendable {
         Permission(
             "+time", need: .feature, use: "read the clock",
             loss:
-                "If the clock jumps and locks expire early, clients do not notice. Each client runs its own quarantine. Waiters can starve, and readers and permits fail.",
+                "If the clock jumps and locks expire early, clients do not notice. Each client runs its own quarantine. Waiters can starve, and shared locks and semaphores fail.",
             trial: ["TIME"]),
         // With XX, the command sets nothing.
         Permission(
@@ -64,7 +64,7 @@ package struct Permission: Hashable, Sendable {
             trial: ["EVALSHA", scriptDigest, "1", key]),
         Permission(
             "+@sortedset", need: .feature, use: "store wait queues, readers and permit holders",
-            loss: "Clients get locks in arbitrary order and can starve, and readers and permits fail.",
+            loss: "Clients get locks in arbitrary order and can starve. Shared locks and semaphores fail.",
             trial: ["ZCARD", key]),
         Permission(
             "+publish", need: .feature, use: "notify a waiter", loss: byTheClock, trial: ["PUBLISH", channel, "0"]),
@@ -81,7 +81,7 @@ package struct Permission: Hashable, Sendable {
     private static let failedVote =
         "Each denied command counts as a failed vote."
     private static let oneByOne =
-        "The scripts of busy clients read their keys one by one, which is slower, and each adds to ACL LOG."
+        "Batch scripts read keys one at a time, which is slower, and each script adds an entry to ACL LOG."
     private static let byTheClock =
         "A release does not wake waiting clients: they retry about once a second."
 

@@ -13,7 +13,7 @@ enum SetFindings {
             return Finding(
                 .problem, code: .sameServer, seen: "these nodes are \(seen)",
                 risk:
-                    "A single failure costs \(nodes.count) votes at once. In one database, only one of them can grant a lock.",
+                    "A single failure costs \(nodes.count) votes at once. If the nodes share a database, only one can grant a given lock.",
                 change: "Use a separate server for each node, each on its own machine.", nodes: nodes)
         }
     }
@@ -50,7 +50,7 @@ enum SetFindings {
                 .warning, code: .recovering,
                 seen: "the server is new or has lost data recently, and another node cannot vote",
                 risk: "For \(expected.policy.times.recovery.secondsText) after the first client has connected, "
-                    + "its grant does not count for new jobs. Requests and holders can use it.",
+                    + "this node's vote does not count for new jobs. Requests and current holders are not affected.",
                 change: "Fix the other node, or wait.", nodes: [report.node])
         }
     }
@@ -64,10 +64,10 @@ enum SetFindings {
             Finding(
                 .warning, code: .shortQuarantine,
                 seen:
-                    "the quarantine of jobs (\(quarantine.secondsText)) is too short for a TTL of \(expected.ttl.secondsText)",
+                    "the job quarantine (\(quarantine.secondsText)) is too short for a TTL of \(expected.ttl.secondsText)",
                 risk: "After a restart or a failover, a job can start while a disconnected holder is still running.",
                 change:
-                    "Use --quarantine \(needed.secondsRoundedUp)s in all clients; new locks then pause for that long. "
+                    "Use --quarantine \(needed.secondsRoundedUp)s in all clients; new locks are then delayed for that long. "
                     + "Or use the default quarantine, and a TTL of at most 60 s.")
         ]
     }

@@ -64,7 +64,7 @@ extension Probe {
         return [
             NodeFacts.Remark(
                 seen: "several hosts of this node accept writes",
-                risk: "A new client that reaches only the former primary gets locks that others hold.",
+                risk: "A new client that reaches only the former primary can acquire locks that are already held.",
                 change: "Stop the former primary, or make it a standby.")
         ]
     }
@@ -105,7 +105,7 @@ extension NodeFindings {
                 Finding(
                     .problem, code: .replica, seen: "the server is a replica",
                     risk: "It is read-only, so its vote does not count.",
-                    change: "Give the address of the primary.",
+                    change: "Connect to the primary instead.",
                     costsVote: true))
         }
         findings += server.remarks.map {

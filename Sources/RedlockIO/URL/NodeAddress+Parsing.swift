@@ -86,7 +86,7 @@ extension NodeAddress {
         password = try options.value(of: .password, or: Self.percentDecoded(parts.password))
         passwordFile = options[.passwordFile]
         guard password == nil || passwordFile == nil else {
-            throw Self.error("give either a password or password-file; with the file, write user@host")
+            throw Self.error("cannot use both a password and password-file; with password-file, write user@host")
         }
         let hasPassword = password != nil || passwordFile != nil
         // The SQL stores have other ways to sign in, such as certificates and ~/.pgpass.
@@ -143,7 +143,7 @@ extension NodeAddress {
             throw error("the host is missing; write user:password@host (\(escapingAdvice))")
         }
         guard !host.utf8.contains(0x20), host.printable == host else {
-            throw error("a host name must have no spaces or control characters")
+            throw error("a host name cannot contain spaces or control characters")
         }
         // With a host of this name, two lists would count as one, and clients would not exclude each other.
         guard !host.contains("|") else {
@@ -160,11 +160,11 @@ extension NodeAddress {
         let path = try percentDecoded(text)
         guard path.hasPrefix("/") else {
             throw error(
-                "the path of a socket must be absolute: unix:///run/redis.sock; write @ as %40 (\(escapingAdvice))"
+                "the socket path must be absolute: unix:///run/redis.sock; write @ as %40 (\(escapingAdvice))"
             )
         }
         guard path.utf8.count <= pathBytes else {
-            throw error("the path of a socket must have at most \(pathBytes) bytes")
+            throw error("the socket path must be at most \(pathBytes) bytes")
         }
         return .unix(path: path)
     }
@@ -173,7 +173,7 @@ extension NodeAddress {
     private static func parseSchema(_ name: String) throws(ParseError) -> String? {
         let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_" || $0 == "-") }
         guard isPlain, name.count <= 63, !name.hasPrefix("pg_") else {
-            throw error("a schema must have 1 to 63 letters, digits, _ and -, and must not begin with pg_")
+            throw error("a schema name must be 1 to 63 letters, digits, _ or -, and must not begin with pg_")
         }
         return name == "public" ? nil : name
     }

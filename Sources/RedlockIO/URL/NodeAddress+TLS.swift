@@ -38,12 +38,12 @@ extension URLOptions {
             settings.key = self[.key]
         }
         guard (settings.certificate == nil) == (settings.key == nil) else {
-            throw error("give both options cert and key, or neither")
+            throw error("the cert and key options must be used together")
         }
         // The SQL libraries take an empty path for none, and errors print paths.
         let paths = [settings.authorities, settings.certificate, settings.key].compactMap { $0 }
         guard paths.allSatisfy({ !$0.isEmpty && !$0.contains("://") }) else {
-            throw error("the name of a TLS file is empty or a URL; give the path of a PEM file")
+            throw error("a TLS file name is empty or is a URL; specify the path to a PEM file")
         }
         return settings
     }
@@ -61,7 +61,7 @@ extension URLOptions {
 }
 
 extension NodeAddress {
-    private static let sharedFilesAdvice = "If only some nodes use TLS, name the TLS files in their URLs"
+    private static let sharedFilesAdvice = "If only some nodes use TLS, specify the TLS files in their URLs"
 
     mutating func readTLS(of parts: URLParts, options: URLOptions, shared: TLSSettings) throws(ParseError) {
         var settings = try options.tlsSettings(over: shared)
@@ -88,7 +88,7 @@ extension NodeAddress {
         }
         guard modes.allSatisfy(\.requiresTLS) else {
             throw options.error(
-                "TLS is turned both on and off; remove ssl or sslmode from the URL, or make it require or stricter. "
+                "TLS is both enabled and disabled; remove ssl or sslmode from the URL, or set it to require or stricter. "
                     + Self.sharedFilesAdvice)
         }
         guard parts.scheme.layout != .socket else {
@@ -103,7 +103,7 @@ extension NodeAddress {
         let verifies = wishes.first ?? !onlyEncrypts
         guard (wishes + [verifiesName ?? verifies]).allSatisfy({ $0 == verifies }) else {
             throw options.error(
-                "the options disagree on verifying the certificate. Remove those that turn checks off, or keep only "
+                "conflicting certificate verification options. Remove those that disable verification, or keep only "
                     + "accept-any-certificate=unsafe, without a CA file")
         }
         settings.acceptsAnyCertificate = !verifies

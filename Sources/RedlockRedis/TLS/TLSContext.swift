@@ -63,7 +63,7 @@ final class TLSContext: @unchecked Sendable {
         }
         guard settings.certificate != nil || settings.key != nil else { return }
         guard let certificate = settings.certificate, let key = settings.key else {
-            throw TLSFailure(.settings, description: "give both a client certificate and its key, or neither")
+            throw TLSFailure(.settings, description: "a client certificate and its key must be specified together")
         }
         guard unsafe libssl.SSL_CTX_use_certificate_chain_file(context, certificate) == 1 else {
             throw Self.failure("cannot read a client certificate from", path: certificate)
@@ -73,7 +73,8 @@ final class TLSContext: @unchecked Sendable {
             throw Self.failure("cannot read an unencrypted key for \(certificate.printable) from", path: key)
         }
         guard unsafe libssl.SSL_CTX_check_private_key(context) == 1 else {
-            throw TLSFailure(.settings, description: "\(key.printable) is not the key of \(certificate.printable)")
+            throw TLSFailure(
+                .settings, description: "\(key.printable) does not match the certificate \(certificate.printable)")
         }
     }
 

@@ -173,20 +173,20 @@ extension TLSSession {
             return TLSFailure(
                 .name,
                 description:
-                    "the server's certificate is not for '\(name.printable)' but for \(certificateNames); ?name=HOST in the URL sets the expected name"
+                    "the server's certificate does not match host name '\(name.printable)' (certificate names: \(certificateNames)); add ?name=HOST to the URL to set the expected name"
             )
         case X509_V_ERR_CERT_HAS_EXPIRED:
             return TLSFailure(.expired, description: "the server's certificate has expired")
         case X509_V_ERR_CERT_NOT_YET_VALID:
             return TLSFailure(
-                .notYetValid, description: "the server's certificate is not valid yet: is this machine's clock right?")
+                .notYetValid, description: "the server's certificate is not valid yet; check this machine's clock")
         case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY,
             X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE, X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT,
             X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN, X509_V_ERR_CERT_UNTRUSTED:
             return TLSFailure(
                 .unknownAuthority,
                 description:
-                    "no trusted authority signed the server's certificate (\(reason)); add ?ca=FILE to the URL, or "
+                    "the server's certificate is not signed by a trusted authority (\(reason)); add ?ca=FILE to the URL, or "
                     + "?accept-any-certificate=unsafe if the provider publishes no CA")
         default: return TLSFailure(.other, description: "the server's certificate was rejected: \(reason)")
         }
@@ -201,11 +201,11 @@ extension TLSSession {
         case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE, SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE,
             SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED, SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED,
             SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN, SSL_R_TLSV1_ALERT_UNKNOWN_CA:
-            (.clientCertificate, "; the server refuses this client's certificate")
+            (.clientCertificate, "; the server rejected this client's certificate")
         case SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE:
             (.noCommonProtocol, "; client and server have no cipher in common")
         case SSL_R_UNSUPPORTED_PROTOCOL, SSL_R_TLSV1_ALERT_PROTOCOL_VERSION, SSL_R_NO_PROTOCOLS_AVAILABLE:
-            (.noCommonProtocol, "; this client speaks TLS 1.2 and 1.3")
+            (.noCommonProtocol, "; this client supports TLS 1.2 and 1.3")
         default: (.other, "")
         }
     }
@@ -238,8 +238,8 @@ extension TLSSession {
     }
 
     private var certificateNames: String {
-        guard let certificate = unsafe Self.refusedCertificate(of: ssl) else { return "another name" }
-        return unsafe TLSCertificate.names(of: certificate) ?? "no name at all"
+        guard let certificate = unsafe Self.refusedCertificate(of: ssl) else { return "unknown" }
+        return unsafe TLSCertificate.names(of: certificate) ?? "none"
     }
 }
 #endif

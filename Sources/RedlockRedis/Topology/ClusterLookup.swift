@@ -74,7 +74,7 @@ final class ClusterLookup: Lookup {
 
     private func use(_ map: SlotMap, from member: NodeAddress) throws(LinkFailure) {
         guard let owner = map.owner(of: keys.slot) else {
-            throw LinkFailure("\(member) knows no member that serves the hash slot \(keys.slot)", kind: .notReady)
+            throw LinkFailure("\(member) reports that no member serves the hash slot \(keys.slot)", kind: .notReady)
         }
         known.members = map.members
         var servers = Servers(primary: address.server(owner), informant: member)

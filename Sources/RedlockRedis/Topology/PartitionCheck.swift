@@ -35,7 +35,7 @@ enum PartitionCheck {
             let count = InfoText.printable(text)
             return .other(
                 reason:
-                    "the clients of this cluster have --partitions \(count), and this one has \(keys.partition.count); "
+                    "this cluster uses --partitions \(count), but this client uses \(keys.partition.count); "
                     + "use the same number for all clients")
         default:
             let error = all.lazy.compactMap { if case .error(let text) = $0 { text } else { nil } }.first

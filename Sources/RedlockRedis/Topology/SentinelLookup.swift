@@ -65,7 +65,7 @@ final class SentinelLookup: Lookup {
         if agreeing.count >= needed {
             end(with: .success(agreeing.first { $0.requiredReplicas == nil } ?? agreeing[0]))
         } else if named.count + failures.count == all {
-            let reasons = failures.map(\.reason) + named.map { "one reports \($0.primary.endpoint)" }
+            let reasons = failures.map(\.reason) + named.map { "one Sentinel reports \($0.primary.endpoint)" }
             let reason = "\(needed) of \(all) Sentinels must agree on the primary (\(reasons.joined(separator: "; ")))"
             // A minority that denies this client does not keep it out.
             let isDenied = failures.count { $0.kind == .denied } > all - needed
@@ -81,7 +81,8 @@ final class SentinelLookup: Lookup {
             let replicas = NodeFactsReader.setting("num-slaves", words: fields).flatMap({ UInt16($0) })
         else {
             let advice = "add +sentinel|ckquorum +sentinel|master to the Sentinel user's ACL"
-            throw LinkFailure("\(sentinel): cannot check that it reaches the other Sentinels; \(advice)", kind: .denied)
+            throw LinkFailure(
+                "\(sentinel): cannot check its connectivity to the other Sentinels; \(advice)", kind: .denied)
         }
         var servers = Servers(primary: address.server(primary), informant: address.sentinel(sentinel))
         if reached <= others / 2 { servers.requiredReplicas = Int(replicas) }
@@ -105,11 +106,11 @@ final class SentinelLookup: Lookup {
         }
         let reason =
             switch reply {
-            case .null: "this Sentinel knows no primary named '\(name.printable)'"
+            case .null: "this Sentinel does not monitor a primary named '\(name.printable)'"
             case .error(let text) where text.hasPrefix("ERR unknown"):
                 "this is not a Sentinel; for a server, write redis://"
             case .error(let text) where text.hasPrefix("NOAUTH") || text.hasPrefix("WRONGPASS"):
-                "the Sentinel password is missing or wrong; give it in the URL as ?sentinel-password=…"
+                "the Sentinel password is missing or wrong; add it to the URL as ?sentinel-password=…"
             case .error(let text): text
             default: "the reply is not an address"
             }

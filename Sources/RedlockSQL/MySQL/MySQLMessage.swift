@@ -40,11 +40,11 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
         case 1_020, 1_213: return failure(.transient, text)
         case 1_205:
             return failure(.statement, "MySQL error \(code): \(SQLServer.locked)")
-        case 1_044: return failure(.server, "\(text); check the database's name, or \(MySQLStatements.grant)", .denied)
+        case 1_044: return failure(.server, "\(text); check the database name, or \(MySQLStatements.grant)", .denied)
         case 1_142, 1_143: return failure(.server, "\(text); \(MySQLStatements.grant)", .denied)
         case 1_176: return failure(.server, "MySQL error \(code): \(SQLServer.keyMissing)")
         case 1_146: return failure(.server, "\(text); create the table with `redlock init`", .denied)
-        case 1_054, 1_136: return failure(.server, "\(text); the table redlock has another version's format")
+        case 1_054, 1_136: return failure(.server, "\(text); the table redlock has an incompatible format")
         // Values that do not fit.
         case 1_062, 1_264, 1_292, 1_406: return failure(.statement, text)
         case 1_792:

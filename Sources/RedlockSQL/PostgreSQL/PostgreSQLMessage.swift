@@ -49,14 +49,15 @@ enum PostgreSQLMessage {
         case "42501":
             let grant =
                 message.contains("pg_")
-                ? "GRANT EXECUTE on it TO the user"
+                ? "GRANT EXECUTE on the function to the user"
                 : message.contains("schema")
-                    ? "GRANT USAGE on it TO the user, and CREATE for `redlock init`" : PostgreSQLStatements.grant
+                    ? "GRANT USAGE on the schema to the user, and CREATE for `redlock init`"
+                    : PostgreSQLStatements.grant
             return failure(.server, "PostgreSQL: \(text); \(grant)", .denied)
         case "42P01": return failure(.server, "PostgreSQL: \(text); create the table with `redlock init`", .denied)
         case "3F000": return failure(.server, "PostgreSQL: \(text); create it with CREATE SCHEMA", .denied)
         case "42P10": return failure(.server, "PostgreSQL: \(SQLServer.keyMissing)")
-        case "42703": return failure(.server, "PostgreSQL: \(text); the table redlock has another version's format")
+        case "42703": return failure(.server, "PostgreSQL: \(text); the table redlock has an incompatible format")
         default:
             let isOfStatement = code.hasPrefix("22") || code.hasPrefix("23")
             return failure(isOfStatement ? .statement : .server, "PostgreSQL: \(text)")

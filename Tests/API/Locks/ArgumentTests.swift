@@ -20,7 +20,7 @@ struct NodeArgumentTests {
     func noNodes() throws {
         let error = try refusal([])
         #expect(error.code == .invalidArgument)
-        #expect(error.message.contains("no nodes are given; at least one is required"))
+        #expect(error.message.contains("no nodes specified; at least one is required"))
     }
 
     @Test("One node and the maximum number of nodes are accepted", arguments: [1, 15])
@@ -34,7 +34,7 @@ struct NodeArgumentTests {
     func tooManyNodes() throws {
         let error = try refusal(absentNodes(16))
         #expect(error.code == .invalidArgument)
-        #expect(error.message == "16 nodes are given; at most 15 are allowed")
+        #expect(error.message == "16 nodes specified; at most 15 are allowed")
     }
 
     @Test(
@@ -52,7 +52,7 @@ struct NodeArgumentTests {
     func repeatedNode(nodes: [String], name: String) throws {
         let error = try refusal(nodes)
         #expect(error.code == .invalidArgument)
-        #expect(error.message == "the node \(name) is given twice; a quorum needs independent nodes")
+        #expect(error.message == "the node \(name) is listed twice; a quorum needs independent nodes")
     }
 
     @Test("Old and new node lists form a joint quorum, and a node in both lists counts once")
@@ -90,18 +90,18 @@ struct NodeArgumentTests {
         arguments: [
             (["redis://a"], [], "the new list of nodes is empty; each list needs at least one node"),
             ([], ["redis://a"], "the old list of nodes is empty; each list needs at least one node"),
-            ([], [], "no nodes are given; at least one is required"),
+            ([], [], "no nodes specified; at least one is required"),
             (
                 ["redis://a"], ["redis://b", "redis://b"],
-                "the node b:6379 is given twice; a quorum needs independent nodes"
+                "the node b:6379 is listed twice; a quorum needs independent nodes"
             ),
             (
                 ["redis://a/1"], ["redis://a/2"],
-                "the node a:6379 is in both lists with different URLs; write the same URL in both"
+                "the node a:6379 is in both lists with different URLs; use the same URL in both"
             ),
             (
                 absentNodes(8), (0..<8).map { "redis://new\($0)" },
-                "the old and the new list have more than 15 nodes together; replace fewer at a time"
+                "the old and new lists have more than 15 nodes in total; replace fewer at a time"
             ),
         ] as [([String], [String], String)])
     func twoListsWithMistakes(old: [String], new: [String], message: String) throws {

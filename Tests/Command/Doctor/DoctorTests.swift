@@ -269,7 +269,7 @@ extension DoctorTests {
         }
         let right = try await doctor("\\377:")
         #expect(right.status == .exited(0), "\(right.lines)")
-        #expect(!right.lines.joined().contains("may not use"), "\(right.lines)")
+        #expect(!right.lines.joined().contains("not allowed to use"), "\(right.lines)")
         let wrong = try await doctor("\\376:")
         #expect(wrong.status == .exited(69))
         #expect(wrong.lines.joined(separator: " ").contains(#"'\xfe:redlock-doctor-"#), "\(wrong.lines)")

@@ -136,7 +136,7 @@ struct EtcdTests {
 
         for (user, words) in [
             ("", "write etcd://user:password@host"), ("client:wrong@", "wrong user or password"),
-            ("poor:secret@", "readwrite for the prefix redlock/"),
+            ("poor:secret@", "readwrite permission on the prefix redlock/"),
         ] {
             let redlock = try Redlock.forTest(["etcd://\(user)\(server.name)"])
             let refusal = await Self.refusal(of: redlock)

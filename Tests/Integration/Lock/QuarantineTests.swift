@@ -147,7 +147,7 @@ struct QuarantineTests {
         let server = try HostileServer(.says(info: String(repeating: "x", count: 300_000)))
         let (redlock, events) = try Redlock.observed([server.url])
         await events.wait {
-            $0.kind == .nodeDisconnected && $0.reason?.contains("a reply of more than 65536 bytes") == true
+            $0.kind == .nodeDisconnected && $0.reason?.contains("reply exceeds 65536 bytes") == true
         }
         #expect(await redlock.answer().hasPrefix("unreachable"))
         await redlock.shutdown()

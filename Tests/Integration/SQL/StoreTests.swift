@@ -245,7 +245,7 @@ struct SQLNodeTests {
     func emptiedTable(on store: SQLStore) async throws {
         let server = try await store.start()
         try server.administrate("DELETE FROM redlock")
-        #expect(try await Redlock.firstAnswer(of: server.url).contains("`redlock init` repairs it"))
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("run `redlock init` to repair it"))
         #expect(try await CLI.run(["init", "--node", server.url]).status == .exited(0))
         #expect(try server.administrate("SELECT holder FROM redlock") == "restored")
         #expect(try await Redlock.firstAnswer(of: server.url).hasPrefix("quarantined"))
@@ -416,12 +416,12 @@ struct SQLFailureTests {
             Case(
                 store: store, name: "table of another version",
                 change: "UPDATE redlock SET token = 'redlock table version 0' WHERE resource = ''",
-                words: ["another version"]),
+                words: ["incompatible format"]),
             Case(
                 store: store, name: "table of another program",
                 change: "DROP TABLE redlock; CREATE TABLE redlock (a int)"
                     + store(postgreSQL: "; GRANT ALL ON redlock TO client", mariaDB: ""),
-                words: ["another version"]),
+                words: ["incompatible format"]),
         ]
     }
 

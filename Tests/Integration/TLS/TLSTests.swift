@@ -54,11 +54,11 @@ struct TLSTests {
         let scene = try await TLSScene.start(for: "DNS:redis.example.com,IP:10.0.0.1")
         let port = scene.port
         let name = try await Self.outage("rediss://127.0.0.1:\(port)", scene.tls)
-        #expect(name.contains("not for '127.0.0.1' but for redis.example.com, 10.0.0.1"))
+        #expect(name.contains("host name '127.0.0.1' (certificate names: redis.example.com, 10.0.0.1"))
         let host = try await Self.outage("rediss://localhost:\(port)", scene.tls)
-        #expect(host.contains("not for 'localhost' but for redis.example.com"))
+        #expect(host.contains("host name 'localhost' (certificate names: redis.example.com"))
         let unknown = try await Self.outage("rediss://127.0.0.1:\(port)", Redlock.Configuration.TLS())
-        #expect(unknown.contains("no trusted authority signed the server's certificate"))
+        #expect(unknown.contains("the server's certificate is not signed by a trusted authority"))
         let plain = try await Self.outage("redis://127.0.0.1:\(port)", Redlock.Configuration.TLS())
         #expect(plain.contains("if the server expects TLS, write rediss://"))
         // The right name, given apart from the address.
@@ -190,7 +190,7 @@ struct TLSTests {
         }
         #expect(try error { $0.authorities = "/nowhere.pem" }.contains("/nowhere.pem"))
         #expect(try error { ($0.certificate, $0.key) = ("/a.pem", "/b.pem") }.contains("/a.pem"))
-        #expect(try error { $0.certificate = "/a.pem" }.contains("or neither"))
+        #expect(try error { $0.certificate = "/a.pem" }.contains("specified together"))
     }
 }
 #else

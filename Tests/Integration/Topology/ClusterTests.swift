@@ -194,7 +194,7 @@ struct ClusterTests {
         for line in ["$RUN -n", "$R status $LOOK"] {
             try await cluster.expect(
                 "\(line) --partitions \(second) r \(line.hasPrefix("$RUN") ? "-- true" : "")", exits: 69,
-                saying: "have --partitions \(first), and this one has \(second)")
+                saying: "uses --partitions \(first), but this client uses \(second)")
         }
         // The procedure in docs/operations/topologies.md.
         try cluster.owner(of: "{redlock}").command("DEL", "{redlock}redlock:partitions")

@@ -189,7 +189,7 @@ struct SentinelTests {
         let set = try await LocalSentinels.start()
         for (url, advice) in [
             (set.sentinels.urls[0], "write redis+sentinel://"),
-            ("redis+sentinel://\(set.hosts)/other", "knows no primary named 'other'"),
+            ("redis+sentinel://\(set.hosts)/other", "does not monitor a primary named 'other'"),
             ("redis+sentinel://127.0.0.1:\(set.servers.nodes[0].port)/main", "for a server, write redis://"),
             ("redis+cluster://127.0.0.1:\(set.servers.nodes[0].port)", "cluster support disabled"),
         ] {

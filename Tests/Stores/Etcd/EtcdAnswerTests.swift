@@ -44,7 +44,7 @@ struct EtcdAnswerTests {
             return
         }
         #expect(failure.errorKind == nil)
-        #expect(failure.text.contains("not the JSON gateway"))
+        #expect(failure.text.contains("not an etcd JSON gateway"))
     }
 
     @Test("Errors are classified and explained in the format of every etcd version")
@@ -55,7 +55,7 @@ struct EtcdAnswerTests {
         let denied = failure(
             #"{"error":"etcdserver: permission denied","message":"etcdserver: permission denied","code":7}"#)
         #expect(denied?.errorKind == .denied)
-        #expect(denied?.text.contains("readwrite for the prefix redlock/") == true)
+        #expect(denied?.text.contains("readwrite permission on the prefix redlock/") == true)
         #expect(
             failure(#"{"code":5,"message":"etcdserver: requested lease not found","details":[]}"#)?.isLeaseMissing
                 == true)

@@ -163,7 +163,7 @@ struct EtcdQueueTests {
         wire.give(extend, 1)
         wire.pass(Wire.voteTime)
         #expect(wire.transactions.count == EtcdQueue.tries)
-        #expect(wire.answers.map(\.answer) == [.failed(.other, "the key changes too often")])
+        #expect(wire.answers.map(\.answer) == [.failed(.other, "too many concurrent changes to the key")])
     }
 
     @Test("An acquire completes even if its lease grant and its transaction are slow")

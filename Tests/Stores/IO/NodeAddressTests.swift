@@ -104,10 +104,10 @@ struct NodeAddressTests {
             ("redis://[::1]7001", "only :port may follow ]"),
             ("redis://[::1", "closing ]"),
             ("redis://::1", "brackets"),
-            ("redis://h 1", "no spaces"),
+            ("redis://h 1", "cannot contain spaces"),
             ("redis://|", "'|'"),
-            ("redis://h\n", "no spaces or control characters"),
-            ("redis://h\u{202e}", "no spaces or control characters"),
+            ("redis://h\n", "cannot contain spaces or control characters"),
+            ("redis://h\u{202e}", "cannot contain spaces or control characters"),
             ("redis://:p#w", "write # as %23"),
             ("redis://:p/w", "/ as %2F"),
             ("redis://:p@w/x", "/ as %2F"),
@@ -222,8 +222,8 @@ extension NodeAddressTests {
         "a wrong option of a rediss URL is refused by its name",
         arguments: [
             ("rediss://h?ca=", "the option ca has no value"), ("rediss://h?ca", "NAME=VALUE"),
-            ("rediss://h?ca=%zz", "two hexadecimal digits"), ("rediss://h?cert=c", "give both options cert and key"),
-            ("rediss://h?key=k", "give both options cert and key"),
+            ("rediss://h?ca=%zz", "two hexadecimal digits"), ("rediss://h?cert=c", "must be used together"),
+            ("rediss://h?key=k", "must be used together"),
             ("rediss://h?accept-any-certificate=yes", "=unsafe"),
         ])
     func wrongOptions(url: String, rule: String) throws {

@@ -17,7 +17,7 @@ struct NodeOptionTests {
     }
 
     private static let invalid =
-        [("redis://me:secret@h?password-file=/a", "either a password"), ("redis://h?password-file=", "no value")]
+        [("redis://me:secret@h?password-file=/a", "both a password"), ("redis://h?password-file=", "no value")]
         + (Store.etcd.isBuilt
             ? [
                 ("etcd://h?password-file=/a", "user is missing"), ("etcd://h?password=a@secret", "%40"),

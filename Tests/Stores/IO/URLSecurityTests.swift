@@ -104,25 +104,25 @@ struct URLSecurityTests {
     @Test("A URL that turns TLS both on and off is refused", arguments: ["ca=a", "ssl_cert_reqs=required"])
     func onAndOff(options: String) {
         for url in Self.redisURLs + Self.otherURLs {
-            expectRefusal(of: "\(url)?ssl=false&\(options)", saying: "on and off")
+            expectRefusal(of: "\(url)?ssl=false&\(options)", saying: "enabled and disabled")
         }
     }
 
     @Test(
         "Contradictory, incomplete and unsupported security options are refused",
         arguments: [
-            ("rediss://h?ssl=false", "on and off"), ("redis://h?ssl=preferred", "cannot negotiate"),
+            ("rediss://h?ssl=false", "enabled and disabled"), ("redis://h?ssl=preferred", "cannot negotiate"),
             ("unix:///s?ssl=true", "Unix socket"), ("rediss+unix:///s", "Unix socket"),
-            ("etcd://h?ca=a&accept-any-certificate=unsafe", "disagree"), ("redis://h?timeout=1,ssl=true", "with &"),
-            ("mysql://h/d?ssl=true&sslmode=disabled", "on and off"),
-            ("redis://h?ssl=true&tls=false", "twice"), ("redis://h?cert=c", "both options"),
-            ("redis://h?key=k", "both options"), ("redis://h?ca=", "no value"),
+            ("etcd://h?ca=a&accept-any-certificate=unsafe", "conflicting"), ("redis://h?timeout=1,ssl=true", "with &"),
+            ("mysql://h/d?ssl=true&sslmode=disabled", "enabled and disabled"),
+            ("redis://h?ssl=true&tls=false", "twice"), ("redis://h?cert=c", "used together"),
+            ("redis://h?key=k", "used together"), ("redis://h?ca=", "no value"),
             ("redis://h?accept-any-certificate=true", "=unsafe"), ("redis://h?ssl_cert_reqs=maybe", "required|none"),
-            ("etcd://h?ssl_cert_reqs=required&accept-any-certificate=unsafe", "disagree"),
-            ("etcd://h?ssl=true&ssl_check_hostname=false", "disagree"),
-            ("mysql://h/d?ssl_cert_reqs=none&ssl_check_hostname=true", "disagree"),
-            ("postgres://h/d?sslmode=verify-ca&ssl_cert_reqs=none", "disagree"),
-            ("postgres://h/d?ssl=verify-full&ssl_cert_reqs=none", "disagree"),
+            ("etcd://h?ssl_cert_reqs=required&accept-any-certificate=unsafe", "conflicting"),
+            ("etcd://h?ssl=true&ssl_check_hostname=false", "conflicting"),
+            ("mysql://h/d?ssl_cert_reqs=none&ssl_check_hostname=true", "conflicting"),
+            ("postgres://h/d?sslmode=verify-ca&ssl_cert_reqs=none", "conflicting"),
+            ("postgres://h/d?ssl=verify-full&ssl_cert_reqs=none", "conflicting"),
             ("redis://h?sslmode=require", "not supported"), ("mysql://h/d?sslcrl=a", "not supported"),
             ("redis://h?encrypt=true", "not supported"), ("redis://h?secure=true", "not supported"),
             ("etcd://h?sni=n", "not supported"), ("mysql://h/d?allowNativePasswords=false", "not supported"),

@@ -132,7 +132,7 @@ struct FencingScriptTests {
             case .error(let text) = cluster.nodes[0].command(
                 "EVAL", Script.forgetCounters.source, "1", Command.lowWaterMarkKey, "100", "0", "0")
         else { throw CancellationError() }
-        #expect(text.hasPrefix("FENCING the low-water mark of the fencing counters is not a whole number"))
+        #expect(text.hasPrefix("FENCING the low-water mark of the fencing counters is malformed"))
         #expect(cluster.nodes[0].command("EXISTS", "a:fencing") == .integer(1))
     }
 
