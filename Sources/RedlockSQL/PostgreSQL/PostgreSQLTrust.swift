@@ -11,9 +11,9 @@
 enum PostgreSQLTrust {
     static let refusal = """
         another role could run code as this user through the table redlock. If this user has SUPERUSER or CREATEROLE, connect as the \
-        application's role instead; for `redlock init`, as the owner of the database and the schema. If the table has triggers, rules, checks or defaults \
-        of its own, or you did not create it, drop it and run `redlock init`, or add ?schema=NAME to the URL. If your migration created it, \
-        ALTER TABLE redlock OWNER TO the owner of the database
+        application's role instead (run `redlock init` as the owner of the database and the schema). If the table has extra triggers, rules, checks \
+        or defaults, or you did not create it, either drop it and run `redlock init`, or add ?schema=NAME to the URL. If your migration created \
+        the table, transfer it to the database's owner with ALTER TABLE redlock OWNER TO
         """
 
     /// Ends the transaction by a division by zero if a rule is broken. The conditions see the table as `own`, its schema and the database.
