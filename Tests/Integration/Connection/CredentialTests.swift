@@ -98,7 +98,7 @@ struct CredentialTests {
     @Test("A SQL server gets the new password with the next connection", arguments: SQLStore.allCases)
     func sql(on store: SQLStore) async throws {
         let server = try await store.start()
-        let password = Locked("secret")
+        let password = Locked(SQLUser.client.password)
         let (redlock, _) = try Redlock.observed([server.url(user: "client")]) {
             $0.credentials = { _ in .init(password: password.withLock { $0 }) }
         }
