@@ -63,6 +63,7 @@ final class HostileServer: Sendable {
     private let front: (proxy: LinkProxy, tls: LocalTLS)?
     var url: String { url() }
     private let listener: Int32
+    private let accepting = DispatchQueue(label: "hostile")
     private let connects = Locked<[ContinuousClock.Instant]>([])
 
     /// When each connection was accepted.
@@ -91,7 +92,7 @@ final class HostileServer: Sendable {
             return (proxy, tls)
         }
         let descriptor = listener
-        DispatchQueue(label: "hostile").async { [connects, port] in
+        accepting.async { [connects, port] in
             while true {
                 let connection = Self.nextConnection(descriptor)
                 guard connection >= 0 else { return }
@@ -109,9 +110,9 @@ final class HostileServer: Sendable {
 
     deinit {
         front?.proxy.stop()
-        // Wakes the thread in accept, which then closes.
+        // Ends the loop of accepts. The descriptor stays open until then: otherwise the loop could accept on the next socket with its number.
         shutdown(listener, Int32(SHUT_RDWR))
-        close(listener)
+        accepting.async { [listener] in close(listener) }
     }
 
     /// A port that was free a moment ago may be in use by now. If so, this tries another one.
