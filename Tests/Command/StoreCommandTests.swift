@@ -182,7 +182,7 @@ struct StoreNumberTests {
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.acquire("new", ttl: .seconds(60), waitingUpTo: .zero)
         }
-        #expect(error?.code == .unavailable && error?.votes.first?.detail?.contains("19 digits") == true)
+        #expect(error?.code == .unavailable && error?.votes.first?.detail?.contains("19-digit") == true)
         await redlock.shutdown()
     }
     #endif

@@ -190,7 +190,7 @@ struct TLSTests {
         }
         #expect(try error { $0.authorities = "/nowhere.pem" }.contains("/nowhere.pem"))
         #expect(try error { ($0.certificate, $0.key) = ("/a.pem", "/b.pem") }.contains("/a.pem"))
-        #expect(try error { $0.certificate = "/a.pem" }.contains("specified together"))
+        #expect(try error { $0.certificate = "/a.pem" }.contains("together"))
     }
 }
 #else
