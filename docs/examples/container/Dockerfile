@@ -7,7 +7,11 @@
 # For a job of your own, begin your Dockerfile with `FROM redlock`, and add the job. The image has a shell (BusyBox), the C
 # and C++ libraries, CA certificates and time zones. If the job needs packages, build with `--target debian`.
 
-FROM swift:6.3-bookworm AS build
+ARG SWIFT_IMAGE=swift:6.3-bookworm
+# Any image will do whose glibc is at least as new as that of the build.
+ARG DEBIAN_IMAGE=debian:bookworm-slim
+
+FROM $SWIFT_IMAGE AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends busybox ca-certificates make tzdata
 COPY . /redlock
 # Installs what is missing for the build.
@@ -23,8 +27,7 @@ RUN cp --parents --dereference /bin/busybox /etc/ssl/certs/ca-certificates.crt \
     && ln -s /etc/ssl/certs/ca-certificates.crt usr/lib/ssl/cert.pem && ln -s /bin/busybox usr/bin/env \
     && for name in $(busybox --list); do [ -e "bin/$name" ] || ln -s busybox "bin/$name"; done
 
-# Any image will do whose glibc is at least as new as that of the build.
-FROM debian:bookworm-slim AS debian
+FROM $DEBIAN_IMAGE AS debian
 RUN apt-get update \
     && apt-get install --yes --no-install-recommends ca-certificates libssl3 tzdata \
     && rm -rf /var/lib/apt/lists/*
