@@ -69,7 +69,7 @@ struct RunOptions: Sendable {
             Option("verbose", short: "v", help: "print events to standard error as lines of text"),
         ].under("The command") + ClientOptions.options
         + [
-            .missing("command", short: "c", replacement: "write RESOURCE -- sh -c 'COMMAND'"),
+            .missing("command", short: "c", replacement: "use RESOURCE -- sh -c 'COMMAND'"),
             .missing(
                 "priority",
                 replacement: "candidates lead in order of arrival; stop the leader to hand over to the next candidate"
