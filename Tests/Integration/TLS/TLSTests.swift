@@ -100,7 +100,7 @@ struct TLSTests {
         (tls.certificate, tls.key) = (bad.certificate, bad.key)
         let (redlock, events) = try Redlock.observed([url]) { $0.tls = tls }
         await events.wait {
-            $0.kind == .nodeDisconnected && $0.reason?.contains("refuses this client's certificate") == true
+            $0.kind == .nodeDisconnected && $0.reason?.contains("rejected this client's certificate") == true
         }
         // Replaced at its place: no restart.
         #expect(unsafe rename(good.key, bad.key) == 0 && rename(good.certificate, bad.certificate) == 0)
