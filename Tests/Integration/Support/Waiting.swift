@@ -38,34 +38,37 @@ enum Faults {
 final class EventRecorder: Sendable {
     private struct State {
         var events: [Redlock.Event] = []
-        var waiting: [(condition: @Sendable (Redlock.Event) -> Bool, continuation: CheckedContinuation<Void, Never>)] =
-            []
+        var listeners: [AsyncStream<Redlock.Event>.Continuation] = []
     }
+
+    /// Longer than any quarantine that a test waits for.
+    private static let timeLimit = Duration.seconds(120)
 
     private let state = Locked(State())
 
     var events: [Redlock.Event] { state.withLock { $0.events } }
 
     func record(_ event: Redlock.Event) {
-        let ready = state.withLock { state in
+        state.withLock { state in
             state.events.append(event)
-            let ready = state.waiting.filter { $0.condition(event) }
-            state.waiting.removeAll { $0.condition(event) }
-            return ready
+            for listener in state.listeners { listener.yield(event) }
         }
-        for waiter in ready { waiter.continuation.resume() }
     }
 
-    /// Returns once such an event has happened, or at once if it already has.
-    func wait(for condition: @escaping @Sendable (Redlock.Event) -> Bool) async {
-        await withCheckedContinuation { continuation in
-            let hasHappened = state.withLock { state in
-                if state.events.contains(where: condition) { return true }
-                state.waiting.append((condition, continuation))
-                return false
-            }
-            if hasHappened { continuation.resume() }
+    /// Returns once such an event has happened, or at once if it already has. Fails the test if none happens in time.
+    func wait(for condition: @Sendable (Redlock.Event) -> Bool) async {
+        let (stream, listener) = AsyncStream.makeStream(of: Redlock.Event.self)
+        let timer = Task {
+            try? await Task.sleep(for: Self.timeLimit)
+            listener.finish()
         }
+        defer { timer.cancel() }
+        state.withLock { state in
+            for event in state.events { listener.yield(event) }
+            state.listeners.append(listener)
+        }
+        for await event in stream where condition(event) { return }
+        Issue.record("the awaited event is not among \(events)")
     }
 
     func wait(for kind: Redlock.Event.Kind) async {
