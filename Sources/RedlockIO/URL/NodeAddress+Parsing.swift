@@ -157,6 +157,12 @@ extension NodeAddress {
     }
 
     private static func parseSocket(_ text: Substring) throws(ParseError) -> Endpoint {
+        // One slash too many makes the credentials a part of the path, and the path is printed.
+        guard !text.cut(at: ":").after.contains("@") else {
+            throw error(
+                "the socket path looks like it contains a password; write unix://user:password@/path, and @ in a path as %40"
+            )
+        }
         let path = try percentDecoded(text)
         guard path.hasPrefix("/") else {
             throw error(

@@ -41,6 +41,7 @@ struct NodeAddressTests {
             url: "unix://me:s%20cret@/run/redis.sock?db=1", endpoint: .unix(path: "/run/redis.sock"), user: "me",
             password: "s cret", database: 1),
         Valid(url: "unix:///run/a@b.sock", endpoint: .unix(path: "/run/a@b.sock")),
+        Valid(url: "unix:///run/a:b%40c.sock", endpoint: .unix(path: "/run/a:b@c.sock")),
         Valid(url: "unix:///run/a%20b%3f.sock", endpoint: .unix(path: "/run/a b?.sock")),
         Valid(
             url: "unix:///" + String(repeating: "x", count: 106),
@@ -115,6 +116,7 @@ struct NodeAddressTests {
             ("redis://:5%@h", "write a literal % as %25"),
             ("redis://:5%ff@h", "write a literal % as %25"),
             ("unix://:p@/run/a@b", "write @ as %40"),
+            ("unix:///:p@/s", "unix://user:password@/path"),
             ("unix:///s\u{1b}?x", "NAME=VALUE"),
             ("redis://h/one", "0 to 65535"),
             ("redis://h/-1", "0 to 65535"),
@@ -182,6 +184,7 @@ struct NodeAddressTests {
             "redis://me:hunter2@x@host:0", "redis://me:hunter2/x@host:0", "redis://me:hunter2?x@host:0",
             "redis://me:hunter2@\u{301}host:0", "unix://me:hunter2@run/s", "unix://me:hunter2@/s?x",
             "unix://me:hunter2@/s?db=x", "unix://hunter2@/s", "unix://me:hunter2%@/s", "unix://me:hunter2@/s%00",
+            "unix:///:hunter2@/s", "unix:///me:hunter2@run/s",
             "unix://me:hunter2@", "unix:///s?passwd=hunter2", "unix:///s?db=0&passwd=hunter2",
             "unix://me@/s?passwd=hunter2", "redis://host?passwd=hunter2", "redis://host/0?db=1&hunter2",
             "http://host?passwd=hunter2", "host?passwd=hunter2", "hunter2", "redis://host?password=a&hunter2-key=b",
