@@ -7,7 +7,9 @@ enum CheckCommand {
     static let subcommand = Subcommand(
         "check", operands: "[RULE...]", summary: "checks a lock library against the rules of Redlock",
         options: [
-            Option("client", value: .text("COMMAND"), help: "shell command that starts the adapter (this library)"),
+            Option(
+                "client", value: .text("COMMAND"),
+                help: "shell command that starts the adapter (default: check Redlock for Swift)"),
             Option("nodes", value: .text("N"), help: "independent nodes; 1 for a lock on one server (3)"),
             Option(
                 "out", value: .input("FOLDER"), help: "write index.html, timelines and results.json into this folder"),

@@ -56,8 +56,8 @@ enum CostCommand {
         let worse = count { $0.cost != nil }
         Console.say(stories.joined().compactMap { run in run.cost.map { "\($0): \(run.command)" } }.sorted())
         Console.say(
-            "\(worse) of \(stories.count) stories are worse with the protections. Two holders: in "
-                + "\(count { !$0.protected.overlaps.isEmpty }) with them, and in \(count { !$0.unprotected.overlaps.isEmpty }) without."
+            "\(worse) of \(stories.count) stories are worse with the protections. Stories with two holders: "
+                + "\(count { !$0.protected.overlaps.isEmpty }) with the protections, \(count { !$0.unprotected.overlaps.isEmpty }) without."
         )
         return worse * 100 <= stories.count
     }

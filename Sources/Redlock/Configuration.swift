@@ -133,8 +133,8 @@ extension Redlock {
         /// only: clients with different settings still exclude each other.
         public var holder = Holder.process
 
-        /// The TLS files for all nodes, of every store. Setting one turns TLS on: a Unix socket, or a URL that turns TLS off, is then
-        /// an error. A URL may name its own files instead.
+        /// The TLS files for all Redis, SQL and etcd nodes. Setting any file enables TLS. Unix sockets and URLs that disable TLS are then
+        /// rejected. A URL may name its own files instead.
         ///
         /// Redis needs the package trait `TLS`. Default: the system's CA certificates, no client certificate.
         public var tls = TLS()

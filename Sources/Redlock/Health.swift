@@ -10,7 +10,7 @@ extension Redlock {
         public let voting: Int
         /// How many votes a lock needs: more than half of the nodes.
         public let quorum: Int
-        /// How many voting nodes may fail without stopping requests. After a loss of data, jobs may need all nodes.
+        /// The number of voting nodes that can fail without losing the quorum. After data loss, jobs may need every node to be available.
         public let spare: Int
         /// Whether the voting nodes can grant a lock. It stays true in a short quarantine, because requests wait for its end.
         public let hasQuorum: Bool

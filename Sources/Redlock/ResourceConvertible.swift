@@ -1,7 +1,7 @@
 extension Redlock {
     /// A value that names what is locked: a ``Resource``, a `String`, or an array of them for several resources at once.
     ///
-    /// A type of your own can conform, so that the names of its locks are made in one place:
+    /// Conform your own type to this protocol to define its lock names in one place:
     ///
     /// ```swift
     /// struct InvoiceID: Redlock.ResourceConvertible {

@@ -14,10 +14,10 @@ enum BreakCommand {
             .init("yes", short: "y", help: "do not ask for confirmation"),
         ],
         notes: """
-            Stop the holder instead if you can: it notices the loss only at its next
-            renewal, and may overlap with the next holder until then. Only the lease with
-            this owner ID is deleted, never a later one. This also works for a reader, a
-            permit or a minimum hold.
+            If possible, stop the holder instead. A running holder notices the deletion
+            only at its next renewal, and may overlap with the next holder until then.
+            Only the lease with this owner ID is deleted, never a later one. This also
+            works for a reader, a permit or a minimum hold.
             exit: 0 done, 1 no key has this owner ID, 64 wrong arguments, 69 not enough
               nodes answer, 75 --if-holder does not match
             """,

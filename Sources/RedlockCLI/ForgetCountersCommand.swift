@@ -19,7 +19,7 @@ enum ForgetCountersCommand {
     private static let rateLimits = 1_000...1_000_000
 
     static let subcommand = Subcommand(
-        "forget-counters", summary: "deletes old fencing counters; new tokens stay higher",
+        "forget-counters", summary: "deletes old fencing counters; tokens keep increasing",
         options: NodeOptions.options + [
             .init("older-than", value: .text("TIME"), help: "minimum age of a counter, 1h to 3650d; required"),
             .init("rate", value: .text("NUMBER"), help: "keys per second, 1000 to 1000000 (20000)"),

@@ -41,7 +41,10 @@ struct RunOptions: Sendable {
                 help: "how long to wait for the lock, or `forever` (ttl + 5s, min 35s)"
             )
             .also("timeout"),
-            Option("nonblock", short: "n", help: "do not wait for a holder, only for a quarantine or a retry").also(
+            Option(
+                "nonblock", short: "n",
+                help: "fail if the lock is held; still wait for a quarantine to end or for a retry"
+            ).also(
                 "nb"),
             Option(
                 "conflict-exit-code", short: "E", value: .text("CODE"),
@@ -52,18 +55,21 @@ struct RunOptions: Sendable {
             Option("fencing", help: "get a fencing token in REDLOCK_FENCING_TOKEN"),
             Option("at-least", value: .text("TIME"), help: "hold the lock this long, even if COMMAND exits sooner"),
             Option(
-                "max-hold", value: .text("TIME"), help: "stop COMMAND and release within TIME (no limit)"),
+                "max-hold", value: .text("TIME"),
+                help: "maximum time to hold the lock; COMMAND is stopped before it ends (no limit)"),
         ].under("The lock") + OnceOptions.options.under("A job that runs once, on one of many machines")
         + [
             Option("forever", help: "wait indefinitely; restart COMMAND after a lost lock"),
             Option(
                 "grace", value: .text("TIME"),
-                help: "time from SIGTERM to SIGKILL after a loss (a tenth of the ttl, or of a shorter --max-hold)"),
+                help:
+                    "time from SIGTERM to SIGKILL after the lock is lost (a tenth of --ttl or --max-hold, whichever is shorter)"
+            ),
             Option("signal-all", help: "forward SIGTERM and SIGINT to all descendants"),
             Option("release-at-exit", help: "release when COMMAND exits, even if descendants remain"),
             Option(
                 "trust-exit-code",
-                help: "exit code 0 is a success even after SIGTERM, unless an orphan had to be stopped"),
+                help: "treat exit code 0 as success even after SIGTERM, unless leftover processes had to be stopped"),
             ClientOptions.holder,
             Option("json", help: "print events to standard error as lines of JSON"),
             Option("verbose", short: "v", help: "print events to standard error as lines of text"),
@@ -170,10 +176,11 @@ struct RunOptions: Sendable {
         let stray = resources.dropFirst().first { $0.first == UInt8(ascii: "-") }
         guard resources.count < words.count, stray == nil else {
             let found = (stray ?? words.dropFirst().first).map {
-                "not '\(String(decoding: $0, as: UTF8.self).withoutCredentials)'"
+                "found '\(String(decoding: $0, as: UTF8.self).withoutCredentials)'"
             }
             throw UsageError(
-                "-- must follow the resource, \(found ?? "before the command"); options go before the resource")
+                "expected '--' after the resource, \(found ?? "followed by the command"); options go before the resource"
+            )
         }
         let command = Array(words[(resources.count + 1)...])
         guard !command.isEmpty else { throw UsageError("the command is missing after --") }

@@ -127,9 +127,9 @@ struct CommandLineTests {
         "Wrong arguments exit with 64 and a message",
         arguments: [
             (["run"], "resource is missing"),
-            (["run", "r"], "must follow the resource"),
+            (["run", "r"], "expected '--' after the resource"),
             (["run", "r", "--"], "command is missing"),
-            (["run", "r", "true"], "must follow the resource"),
+            (["run", "r", "true"], "expected '--' after the resource"),
             (["run", "--ttl", "r", "--", "true"], "--ttl 'r'"),
             (["run", "--ttl"], "needs a value"),
             (["run", "--nonsense", "r", "--", "true"], "--nonsense"),

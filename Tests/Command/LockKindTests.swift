@@ -129,7 +129,10 @@ struct LockKindTests {
             (["a", "a"], "'a' is listed twice"),
             (["--shared", "a", "b"], "--shared cannot be combined with several resources"),
             (["--every", "15m", "a", "b"], "--every cannot be combined with several resources"),
-            (["a", "--wait", "3s"], "-- must follow the resource, not '--wait'; options go before the resource"),
+            (
+                ["a", "--wait", "3s"],
+                "expected '--' after the resource, found '--wait'; options go before the resource"
+            ),
             ((0..<33).map(String.init), "33 resources"),
         ])
     func severalNamesUsage(_ words: [String], _ message: String) async throws {

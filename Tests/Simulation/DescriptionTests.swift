@@ -71,7 +71,7 @@ struct DescriptionTests {
             ("run --lock textbook --at '1s break client 1'", "need --lock swift-redlock"),
             ("run --ttl 1s --ttl 2s", "twice"),
             ("run --lock fast", "swift-redlock or textbook"),
-            ("run --at '1s kill zone 4'", "`zone` is '4'"), ("run --nodes 3 --at '1s kill node 1,4'", "`zone 1` fits"),
+            ("run --at '1s kill zone 4'", "`zone` is '4'"), ("run --nodes 3 --at '1s kill node 1,4'", "`zone 1` works"),
             ("run --every '20h kill node 1 for 2s..1s' --duration 1s", "a range like"),
             ("run --at '1s kill node 0'", "from 1 to 5"),
             ("run --nodes 3 --every '20h kill node 4' --duration 1s", "from 1 to 3"),

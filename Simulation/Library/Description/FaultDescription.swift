@@ -209,7 +209,7 @@ extension FaultDescription {
         var fault = Fault(
             try value("data")?.choice() == Data.without ? .restartWithoutData : kind, at: try timeValue.time())
         let units = nodeUnits(in: options)
-        let hint = "the nodes are spread over \(Self.zoneCount) zones, so `zone 1` fits any --nodes"
+        let hint = "the nodes are spread over \(Self.zoneCount) zones, so `zone 1` works with any number of nodes"
         fault.nodes = try indices("node", count: units, hint: hint).flatMap {
             stride(from: $0, to: options.nodes, by: units)
         }

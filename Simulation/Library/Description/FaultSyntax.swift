@@ -48,8 +48,8 @@ package struct FaultSyntax: Sendable {
         FaultSyntax(
             verb: "pause", kinds: ["node": .pauseNode, "client": .pauseClient], parameters: ["for": "forever"],
             example: "pause client 1 for 40s",
-            help: "A node or a client does not run, as in a long garbage collection. A holder is nearly always between "
-                + "the check of its lease and a write."),
+            help: "A node or a client freezes, as in a long garbage collection. A holder is almost always paused "
+                + "after checking its lease and before writing."),
         FaultSyntax(
             verb: "skew", kinds: ["node": .skewNode, "client": .skewClient], parameters: ["by": ""],
             stores: [.redis, .postgresql, .mariadb], example: "skew node 3 by +20s",

@@ -19,7 +19,7 @@ extension Mutant {
                 summary: "a node that already has the token counts as having accepted it",
                 killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.fence(equalProposals: true) }),
             patched(
-                "one-acceptance-is-enough", summary: "one acceptance is enough for a token",
+                "one-acceptance-is-enough", summary: "a token is issued after only one node accepts it",
                 killedBy: [.fencingOrder, .outOfOrderWrite], workload: { $0.fence() }),
             patched(
                 "fencing-from-clock", summary: "the token is the client's clock time",

@@ -64,7 +64,7 @@ final class AdapterLease: LeaseUnderTest {
     }
 
     func extend(ttl: Duration?) throws(RedlockError) -> ContinuousClock.Instant {
-        throw RedlockError(.notExtended, "an adapter renews by itself")
+        throw RedlockError(.notExtended, "cannot extend the lease manually: the adapter handles renewal")
     }
 
     func release() -> Bool {

@@ -30,7 +30,7 @@ extension NodeFindings {
             risk: "Holders with a TTL of \(expected.ttl.secondsText) lose their locks, and are stopped.",
             change:
                 "Use a TTL of \(ttl.secondsText) (--ttl \(ttl.secondsRoundedUp)s); a crashed holder then blocks others for that long. "
-                + "Or lower `\(setting)`: 10000 suits the default TTL.")
+                + "Or lower `\(setting)`; for the default TTL, set it to 10000 (10 s).")
     }
 
     /// The last renewal can be 5 s old, and a reconnect takes up to 2 s. The loss margin and the drift take 11 % of the TTL.

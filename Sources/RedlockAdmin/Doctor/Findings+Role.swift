@@ -43,8 +43,8 @@ extension NodeFindings {
                     + "DNS entry may keep acquiring locks on the old primary.",
                 change:
                     "Make sure that a failover stops the old primary. `min-replicas-to-write 1` does that, but a primary "
-                    + "without a replica refuses all writes. With a single replica, each failover then stops all holders, so set "
-                    + "it only with two or more."
+                    + "without a replica refuses all writes. Use it only with two or more replicas: with one, "
+                    + "all holders lose their locks at every failover."
             )
         ]
     }

@@ -20,7 +20,8 @@ extension NodeFindings {
                     .warning, code: .slow,
                     seen: "a round trip takes \(trip.median.text), \(trip.longest.text) at worst; "
                         + "the node timeout is \(timeout.text)",
-                    risk: "Locks that need its vote are slow, and holders have less time to reclaim after a failover.",
+                    risk:
+                        "Requests that need its vote are slow, and holders have less time to reclaim their locks after a failover.",
                     change: change))
         }
         if let loop = server.loop, loop.share > Expectations.loopShare {

@@ -151,7 +151,9 @@ extension NodeAddress {
         }
         guard let portText else { return (host, defaultPort) }
         guard let port = UInt16(portText), port > 0, !portText.hasPrefix("+") else {
-            throw error("the port is not a number from 1 to 65535; an @ must follow a password (\(escapingAdvice))")
+            throw error(
+                "the port is not a number from 1 to 65535; if the URL has a password, @host must follow it (\(escapingAdvice))"
+            )
         }
         return (host, port)
     }

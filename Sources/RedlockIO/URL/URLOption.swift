@@ -24,7 +24,7 @@ package struct URLOption: Hashable, Sendable {
     static let sentinelUser = URLOption(
         "sentinel-user", "sentinel-username", takes: "NAME", for: [.redis], help: "the user for sentinel-password")
     static let sentinelPassword = URLOption(
-        "sentinel-password", takes: "TEXT", for: [.redis], help: "if the Sentinels have their own password")
+        "sentinel-password", takes: "TEXT", for: [.redis], help: "password for the Sentinels, if they have their own")
     static let schema = URLOption(
         "schema", "currentSchema", takes: "NAME", for: [.postgreSQL], help: "the table's schema (public)")
 

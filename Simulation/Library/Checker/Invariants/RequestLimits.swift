@@ -33,7 +33,7 @@ struct RequestLimits: Monitor {
             let slack = Nanoseconds(run.options.nodeTimeout + run.options.connectTimeout)
             findings.expect(
                 maximumHoldEnd(of: lease, in: run) ?? .distantFuture <= validUntil + slack, .limits,
-                else: "\(lease.holder) lost its lease to a maximum hold that it had not reached")
+                else: "\(lease.holder) lost its lease because the maximum hold time was enforced too early")
         default: break
         }
     }
