@@ -73,8 +73,10 @@ extension Node {
     /// A release follows its SET on the same connection, so it need not wait for the answer to the SET. No limit applies to releases:
     /// each other command has one release at most, and must have it.
     private mutating func submitRelease(_ release: PendingCommand, into batch: inout Batch) -> Submission {
-        // The release of a failed attempt that never left this client would only add to the load of a slow server.
-        if queued.takeUnsentOwner(release.command.ownerID), release.purpose == .none { return .notAsked }
+        // The release of a failed attempt that never left this client would only add to the load of a slow server. But a release
+        // with a queue entry also concerns the request's earlier attempts.
+        let onlyUndoesAttempt = release.purpose == .none && release.command.entry == nil
+        if queued.takeUnsentOwner(release.command.ownerID), onlyUndoesAttempt { return .notAsked }
         guard isConnected else {
             keepUnanswered(release, into: &batch)
             return .notAsked
