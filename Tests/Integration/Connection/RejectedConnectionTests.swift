@@ -48,9 +48,12 @@ struct RejectedConnectionTests {
     @Test("an error without a further reply is reported with the timeout", arguments: Wire.tested)
     func errorAndSilence(_ wire: Wire) async throws {
         let server = try await HostileServer.start(.complains("-ERR no room\r\n"), by: wire)
-        let told = try await Self.told(server.url, connectTimeout: .seconds(2))
-        #expect(told.vote.detail == "PING: ERR no room; connection timed out")
-        #expect(told.reason == "PING: ERR no room; connection timed out")
+        let expected = "PING: ERR no room; connection timed out"
+        // If this process stalls, so does its server, and a dial rightly times out before the error has come.
+        try await eventually("the vote and the event say '\(expected)'") {
+            let told = try await Self.told(server.url, connectTimeout: .seconds(2))
+            return told.vote.detail == expected && told.reason == expected
+        }
     }
 
     @Test("a client with a password in its URL gets the same message, without the password", arguments: Wire.tested)

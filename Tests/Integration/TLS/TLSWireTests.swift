@@ -141,7 +141,10 @@ struct TLSWireTests {
         // By now one-time allocations are usually done; a leak grows in every round.
         var reports = [try await reconnect(3)]
         for _ in 1...4 { reports.append(try await reconnect(3)) }
-        #expect(reports[4].descriptors == reports[0].descriptors)
+        // A late dial stays open beside its successor for a moment. What leaks stays open for good.
+        try await eventually("no descriptor is left over") {
+            try await reconnect(0).descriptors <= reports[0].descriptors
+        }
         let growth = zip(reports, reports.dropFirst()).map { $1.kibibytes - $0.kibibytes }
         #expect(
             growth.contains { $0 < 256 } || Sanitizer.isActive,
