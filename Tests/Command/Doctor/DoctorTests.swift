@@ -191,6 +191,7 @@ struct DoctorTests {
             try await Programs.run(["bash", "-c", blocks[0] + command]).lines
         }
         let suspects = "suspects \(cluster.nodes[1].port)"
+        cluster.nodes[1].command("MSET", "shop:fencing-panels", "oak", "sport:fencing", "foil")
         #expect(try await shell(suspects) == [])
         for bad in ["9007199254740990", "4503599627370497", "word"] {
             cluster.nodes[1].command("SET", "{lock:r}:fencing", bad)
