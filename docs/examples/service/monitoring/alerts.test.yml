@@ -112,6 +112,13 @@ tests:
             exp_annotations: {summary: "Event sameServer: run redlock doctor"}
       - {eval_time: 20m, alertname: RedlockMisconfigured}
 
+  - name: renewals that fail only briefly
+    interval: 1m
+    input_series:
+      - {series: 'redlock_events_total{kind="renewalFailed"}', values: "0 1 2 3+0x10"}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: RedlockRenewalsFail}
+
   - name: extensions and votes that fail for minutes
     interval: 1m
     input_series:

@@ -53,7 +53,7 @@ groups:
         labels: {severity: ticket}
         annotations: {summary: "Event {{ $labels.kind }}: run redlock doctor"}
       - alert: RedlockRenewalsFail
-        expr: increase(redlock_events_total{kind="renewalFailed"}[5m]) > 0
+        expr: increase(redlock_events_total{kind="renewalFailed"}[2m]) > 0
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "Renewals have been failing for minutes"}
