@@ -4,7 +4,7 @@
 /// waiters in an order that they bring along, grants only to the head, and notifies it when the name is free.* A waiter renews its
 /// entry with each attempt, so one that does not come is dropped. A queue can only refuse: losing it costs order, and never safety.
 ///
-/// A request for several names waits only in the queue of the first name that it cannot have, so it never blocks the others.
+/// A request for several names waits in the queue of only one name that it cannot have, so it never blocks the others.
 package enum WaitQueue {
     /// The place of a request among all waiters, which is the same on every node. The lower order goes first.
     package struct Order: Hashable, Comparable, Sendable, CustomStringConvertible {
@@ -50,6 +50,9 @@ package enum WaitQueue {
             self.order = order
             self.milliseconds = milliseconds
         }
+
+        /// Whether the request may have a place in the queue, and gives it up.
+        var leavesQueue: Bool { order != .last && milliseconds == 0 }
     }
 
     /// A request in a queue, as a node reports it.

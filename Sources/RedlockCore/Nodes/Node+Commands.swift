@@ -73,9 +73,9 @@ extension Node {
     /// A release follows its SET on the same connection, so it need not wait for the answer to the SET. No limit applies to releases:
     /// each other command has one release at most, and must have it.
     private mutating func submitRelease(_ release: PendingCommand, into batch: inout Batch) -> Submission {
-        // The release of a failed attempt that never left this client would only add to the load of a slow server. But a release
-        // with a queue entry also concerns the request's earlier attempts.
-        let onlyUndoesAttempt = release.purpose == .none && release.command.entry == nil
+        // The release of a failed attempt that never left this client would only add to the load of a slow server. It is needed only
+        // to remove the queue entry of an earlier attempt.
+        let onlyUndoesAttempt = release.purpose == .none && release.command.entry?.leavesQueue != true
         if queued.takeUnsentOwner(release.command.ownerID), onlyUndoesAttempt { return .notAsked }
         guard isConnected else {
             keepUnanswered(release, into: &batch)
