@@ -35,7 +35,8 @@ struct CopiedServerTests {
         #expect(try await Redlock.firstAnswer(of: replica.url).contains("replica"))
         primary.kill()
         try replica.promote()
-        #expect(try await Redlock.firstAnswer(of: replica.url).contains(replaced))
+        let answer = try await Redlock.firstAnswer(of: replica.url)
+        #expect(answer.contains(replaced))
     }
 
     #if PostgreSQL

@@ -13,7 +13,7 @@ extension MySQLServer: SQLTestServer {
         return server
     }
 
-    /// Both begin with the data of the template.
+    /// Returns when the replica has caught up. It begins with the template's data, and without the node record it would look like a new server.
     func standby() async throws -> any SQLTestServer {
         let server = try await Self.start(product, settings: ["--read-only"], isInitialized: false)
         try server.administrate(
@@ -26,6 +26,10 @@ extension MySQLServer: SQLTestServer {
                     CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = \(port), SOURCE_USER = 'admin',
                     SOURCE_PASSWORD = '\(SQLUser.admin.password)', GET_SOURCE_PUBLIC_KEY = 1; START REPLICA
                     """))
+        let checksum = "CHECKSUM TABLE redlock"
+        try await eventually("the replica has caught up") {
+            try server.administrate(checksum) == self.administrate(checksum)
+        }
         return server
     }
 
