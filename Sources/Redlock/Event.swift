@@ -97,8 +97,8 @@ extension Redlock {
             /// A node has a memory limit and evicts keys, including locks. ``Event/reason`` names the policy. Reported once for
             /// each node.
             public static let nodeEvicts = Kind(rawValue: "nodeEvicts")
-            /// The client stopped retrying a release that a node had not confirmed. The key on that node expires after
-            /// its TTL.
+            /// More than 16,384 releases were waiting for a node to reconnect, so the client dropped the oldest. Its key on that node
+            /// expires after its TTL.
             public static let releaseDropped = Kind(rawValue: "releaseDropped")
             /// This process makes requests faster than the nodes can answer: a request was refused, or a lease was
             /// lost, while its command was waiting to be sent. Reported once until the backlog is empty.

@@ -14,7 +14,7 @@ public struct RedlockError: Error, Hashable, Sendable {
             self.rawValue = rawValue
         }
 
-        /// The lock was still held when the wait timed out. If the holder is this process, the message says so.
+        /// The lock was still held, or reserved for an earlier waiter, when the wait timed out. If the holder is this process, the message says so.
         public static let heldByAnother = Code(rawValue: "heldByAnother")
         /// The calling task holds the lock already: it runs in the body of ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``
         /// for the same resource. Waiting would deadlock.

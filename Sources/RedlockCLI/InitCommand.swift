@@ -14,9 +14,9 @@ enum InitCommand {
         "init", summary: "initializes new nodes so that they grant locks immediately",
         options: NodeOptions.options + [.init("dry-run", help: "change nothing; print the SQL")],
         notes: """
-            Marks the nodes as new, so that they skip the quarantine. Fails if clients
-            have already used any of them. Never run this after data loss. On SQL servers,
-            also creates the table, or safely repairs a table that was emptied.
+            Marks the nodes as new, so that they skip the quarantine, unless clients have
+            already used any of them. Never run this after data loss. On SQL servers, also
+            creates the table, or safely repairs a table that was emptied.
             exit: 0 done, 69 a node is in use or was not initialized, 64 wrong arguments
             example: redlock init --node redis://a --node redis://b --node redis://c
             """,

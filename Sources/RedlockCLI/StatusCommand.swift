@@ -16,8 +16,8 @@ enum StatusCommand {
         notes: """
             This command is read-only and needs permission to read the keys.
             exit: 0 held, 1 free, 2 split or reserved, 64 wrong arguments, 69 too few
-              nodes answer, or the --prefix search was truncated before it found a lock.
-              With several resources, the highest code is returned.
+              nodes answer, or the --prefix search was truncated before it found a held
+              lock. With several resources, the highest code is returned.
             example: redlock status --max-age 26h nightly-report || alert
             """,
         run: { try await run($0) })
