@@ -110,6 +110,7 @@ extension Redlock.Lease {
     ///
     /// The lease is extended first, so that a full TTL remains, and is not renewed after that. If no process adopts the
     /// ticket within the TTL, the lock expires. After this call, the lease behaves as if it had been released.
+    /// Nothing repairs a ticket's keys, so the call waits until every node has answered or timed out.
     ///
     /// - Throws: ``RedlockError`` with the code `notExtended`, `expired`, `lost` or `released` if the lease could not be extended, or
     ///   with `invalidArgument` if it is not an exclusive lock of one resource, or has a minimum hold.
@@ -126,11 +127,15 @@ extension Redlock.Lease {
 
     /// Ends a lease here that was granted just now, and leaves the lock held.
     package func detachWithoutExtension() async throws(RedlockError) -> LeaseTicket {
+        let ticket = LeaseTicket(self)
+        // A quorum has decided, but a slower node may still be connecting. Nothing repairs a ticket's keys later, so without that node
+        // the lock would not survive the failure of another. This read waits behind the lease's commands on every node.
+        _ = await redlock.readKeys(at: [ticket.origin.keyPrefix + resource.bytes])
         let answering = Answering<Bool>()
         guard await answering.wait({ driver.post(.detach(lock, answering)) }) else {
             throw loss ?? RedlockError(.released, "the lease was released", resource: resource)
         }
-        return LeaseTicket(self)
+        return ticket
     }
 }
 

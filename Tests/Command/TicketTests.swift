@@ -64,14 +64,13 @@ struct TicketTests {
         #expect(status == .exited(0), "\(lines)")
         try #require(lines.count == 1)
         let ticket = lines[0]
-        // Each step ends when a quorum has answered.
-        #expect(cluster.values(of: "r").count { $0?.hasSuffix(" deploy 7") == true } >= 2)
+        #expect(cluster.values(of: "r").allSatisfy { $0?.hasSuffix(" deploy 7") == true })
         let other = try await CLI.run(["acquire", "--nonblock", "-E", "9", "r"], on: cluster.urls)
         #expect(other.status == .exited(9))
 
         for node in cluster.nodes { node.command("PEXPIRE", "r", "50000") }
         #expect(try await CLI.run(["extend", ticket], on: cluster.urls).status == .exited(0))
-        #expect(TestNodes(cluster).count { $0.lifetime(of: "r") > .seconds(50) } >= 2)
+        #expect(TestNodes(cluster).allSatisfy { $0.lifetime(of: "r") > .seconds(50) })
         let release = try Conversation(
             CLI.words(["release"], on: cluster.urls) + ["-"])
         release.write(ticket)
@@ -86,6 +85,21 @@ struct TicketTests {
             #expect(bad.status == .exited(64))
             #expect(bad.lines.first?.hasSuffix("invalid ticket; expected the output of `redlock acquire`") == true)
         }
+    }
+
+    @Test("acquire also sets its key on a node that connects after the quorum has granted")
+    func slowNode() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        cluster.nodes[2].pause()
+        let program = try cluster.start("exec $ACQUIRE r")
+        try await eventually("a quorum has the key") {
+            cluster.nodes.prefix(2).allSatisfy { RedisNode(server: $0).value(of: "r") != nil }
+        }
+        // No event shows that a program does not exit.
+        try await Task.sleep(for: .milliseconds(200))
+        cluster.nodes[2].resume()
+        await program.expect(exit: 0)
+        #expect(!cluster.values(of: "r").contains(nil))
     }
 
     @Test("The fourth field of a ticket is its fencing token")
