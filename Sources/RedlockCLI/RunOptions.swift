@@ -56,7 +56,7 @@ struct RunOptions: Sendable {
             Option("at-least", value: .text("TIME"), help: "hold the lock this long, even if COMMAND exits sooner"),
             Option(
                 "max-hold", value: .text("TIME"),
-                help: "maximum time to hold the lock; COMMAND is stopped before it ends (no limit)"),
+                help: "maximum time to hold the lock; COMMAND is stopped before this limit (no limit)"),
         ].under("The lock") + OnceOptions.options.under("A job that runs once, on one of many machines")
         + [
             Option("forever", help: "wait indefinitely; restart COMMAND after a lost lock"),
