@@ -76,7 +76,8 @@ extension Node {
         // The release of a failed attempt that never left this client would only add to the load of a slow server. It is needed only
         // to remove the queue entry of an earlier attempt.
         let onlyUndoesAttempt = release.purpose == .none && release.command.entry?.leavesQueue != true
-        if queued.takeUnsentOwner(release.command.ownerID), onlyUndoesAttempt { return .notAsked }
+        let wasUnsent = queued.takeUnsentOwner(release.command.ownerID)
+        if wasUnsent, onlyUndoesAttempt { return .notAsked }
         guard isConnected else {
             keepUnanswered(release, into: &batch)
             return .notAsked
