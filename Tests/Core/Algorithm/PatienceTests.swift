@@ -121,6 +121,14 @@ struct PatienceTests {
         }
     }
 
+    @Test("Only a waiter that gives up its place counts as leaving the queue")
+    func leavingEntry() {
+        let order = WaitQueue.Order(arrival: .seconds(1))
+        #expect(WaitQueue.Entry(order: order).leavesQueue)
+        #expect(!WaitQueue.Entry().leavesQueue)
+        #expect(!WaitQueue.Entry(order: order, milliseconds: 1).leavesQueue)
+    }
+
     @Test("A retried write of a job's record waits for a late answer beyond the patience", arguments: [false, true])
     func lateRecord(outlastsPatience: Bool) {
         play(nodes: 1) { script in

@@ -41,6 +41,7 @@ struct NodeAddressTests {
             url: "unix://me:s%20cret@/run/redis.sock?db=1", endpoint: .unix(path: "/run/redis.sock"), user: "me",
             password: "s cret", database: 1),
         Valid(url: "unix:///run/a@b.sock", endpoint: .unix(path: "/run/a@b.sock")),
+        Valid(url: "unix:///run/a@b:c.sock", endpoint: .unix(path: "/run/a@b:c.sock")),
         Valid(url: "unix:///run/a:b%40c.sock", endpoint: .unix(path: "/run/a:b@c.sock")),
         Valid(url: "unix:///run/a%20b%3f.sock", endpoint: .unix(path: "/run/a b?.sock")),
         Valid(
