@@ -108,9 +108,11 @@ extension Redlock.LeaseTicket: Codable {
 extension Redlock.Lease {
     /// Ends the lease in this process and leaves the lock held, for another process to adopt.
     ///
-    /// The lease is extended first, so that a full TTL remains, and is not renewed after that. If no process adopts the
-    /// ticket within the TTL, the lock expires. After this call, the lease behaves as if it had been released.
-    /// Nothing repairs a ticket's keys, so the call waits until every node has answered or timed out.
+    /// The lease is extended first, and is not renewed after that. If no process adopts the ticket within the TTL of that
+    /// extension, the lock expires. After this call, the lease behaves as if it had been released.
+    ///
+    /// The call also waits for the slower nodes to answer or time out, for at most a tenth of the TTL. A cancelled task stops
+    /// waiting and still gets the ticket.
     ///
     /// - Throws: ``RedlockError`` with the code `notExtended`, `expired`, `lost` or `released` if the lease could not be extended, or
     ///   with `invalidArgument` if it is not an exclusive lock of one resource, or has a minimum hold.
@@ -122,20 +124,29 @@ extension Redlock.Lease {
                 resource: resource)
         }
         try await extend()
+        await waitForSlowerNodes()
         return try await detachWithoutExtension()
+    }
+
+    /// Gives the nodes beyond the quorum up to a tenth of the TTL to carry out the lease's commands.
+    ///
+    /// Nothing repairs a ticket's keys, so if the process exited while a node was still connecting, the lock would not survive the
+    /// failure of another node.
+    package func waitForSlowerNodes() async {
+        // Each node answers in order, so this read ends after the lease's commands.
+        var read = AdminRequest.read([redlock.configuration.keyPrefixBytes + resource.bytes])
+        read.latestEnd = driver.clock.now() + ttl / 10
+        let answering = Answering<[AdminRequest.Answers]>()
+        _ = await answering.waitCancellably(or: { [] }) { driver.post(.adminRequest(read, answering)) }
     }
 
     /// Ends a lease here that was granted just now, and leaves the lock held.
     package func detachWithoutExtension() async throws(RedlockError) -> LeaseTicket {
-        let ticket = LeaseTicket(self)
-        // A quorum has decided, but a slower node may still be connecting. Nothing repairs a ticket's keys later, so without that node
-        // the lock would not survive the failure of another. This read waits behind the lease's commands on every node.
-        _ = await redlock.readKeys(at: [ticket.origin.keyPrefix + resource.bytes])
         let answering = Answering<Bool>()
         guard await answering.wait({ driver.post(.detach(lock, answering)) }) else {
             throw loss ?? RedlockError(.released, "the lease was released", resource: resource)
         }
-        return ticket
+        return LeaseTicket(self)
     }
 }
 

@@ -51,6 +51,7 @@ final class Acquisition {
     private func acquire(_ resource: Resource, ttl: Duration, wait: Duration) async throws -> Int32 {
         log.beginWait(for: resource, on: redlock, heldByParent: nil)
         let lease = try await redlock.acquire(resource, ttl: ttl, waitingUpTo: wait, autoRenew: false)
+        await lease.waitForSlowerNodes()
         if let problem = await write(lease) {
             await lease.release()
             try Task.checkCancellation()

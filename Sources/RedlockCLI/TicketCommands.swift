@@ -78,6 +78,7 @@ enum TicketCommands {
     private static func extend(_ arguments: Arguments) async throws -> Int32 {
         try await withTicket(arguments) { redlock, ticket in
             let lease = try await redlock.adopt(ticket, autoRenew: false)
+            await lease.waitForSlowerNodes()
             _ = try await lease.detachWithoutExtension()
         }
     }

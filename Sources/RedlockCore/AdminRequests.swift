@@ -5,6 +5,8 @@ package struct AdminRequest: Sendable {
     package var endsAtQuorum = false
     /// Whether it waits for a late quorum beyond the patience, for as long as the connections last.
     package var outlastsPatience = false
+    /// When it is answered at the latest, with the answers that have come by then.
+    package var latestEnd = Instant.distantFuture
     /// The nodes to ask; nil for all.
     package var nodes: NodeSet?
 
@@ -46,13 +48,14 @@ struct AdminRequests: Sendable {
         let id: AdminRequestID
         let endsAtQuorum: Bool
         let patience: Nanoseconds
+        let latestEnd: Instant
         var nodes: [AdminRequest.Answers]
         var late = NodeSet()
         var patienceEnd = Instant.distantFuture
 
         var unanswered: NodeSet { NodeSet(first: nodes.count).filter { nodes[$0].missing > 0 } }
         var succeeded: NodeSet { NodeSet(first: nodes.count).filter { nodes[$0].isSuccess } }
-        var deadline: Instant { unanswered.subtracting(late).isEmpty ? patienceEnd : .distantFuture }
+        var deadline: Instant { unanswered.subtracting(late).isEmpty ? min(patienceEnd, latestEnd) : latestEnd }
 
         mutating func record(_ vote: Vote, answer: Answer?, from node: Int, at context: borrowing Context) {
             let timeout = context.policy.nodeTimeout
@@ -82,7 +85,10 @@ struct AdminRequests: Sendable {
         let unanswered = AdminRequest.Answers(at: effects.now, missing: adminRequest.commands.count)
         let nodes = Array(repeating: unanswered, count: effects.nodes.all.count)
         let patience = adminRequest.outlastsPatience ? Limits.longestTTL : effects.policy.patience
-        open.append(Open(id: id, endsAtQuorum: adminRequest.endsAtQuorum, patience: patience, nodes: nodes))
+        open.append(
+            Open(
+                id: id, endsAtQuorum: adminRequest.endsAtQuorum, patience: patience, latestEnd: adminRequest.latestEnd,
+                nodes: nodes))
         var failures: [NodeFailure] = []
         for command in adminRequest.commands {
             let sent = effects.nodes.broadcast(

@@ -102,6 +102,36 @@ struct TicketTests {
         #expect(!cluster.values(of: "r").contains(nil))
     }
 
+    @Test("extend also reaches a node that connects after the quorum has extended")
+    func slowNodeInExtension() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        let ticket = try await cluster.expect("$ACQUIRE r")[0]
+        cluster.onAll("EXPIRE", "r", "600")
+        cluster.nodes[2].pause()
+        let program = try cluster.start("exec $R extend $LOOK --connect-timeout 30s \(ticket)")
+        try await eventually("a quorum has extended the key") {
+            cluster.nodes.prefix(2).allSatisfy { RedisNode(server: $0).lifetime(of: "r") > .seconds(600) }
+        }
+        // No event shows that a program does not exit.
+        try await Task.sleep(for: .milliseconds(200))
+        cluster.nodes[2].resume()
+        await program.expect(exit: 0)
+        #expect(TestNodes(cluster)[2].lifetime(of: "r") > .seconds(600))
+    }
+
+    @Test("A signal while acquire waits for a hung node leaves no lock")
+    func signalBesideHungNode() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        try await initialize(cluster.urls)
+        let healthy = cluster.nodes.prefix(2).map { RedisNode(server: $0) }
+        cluster.nodes[2].pause()
+        let program = try cluster.start("exec $R acquire --connect-timeout 60s r")
+        try await eventually("a quorum has the key") { healthy.allSatisfy { $0.value(of: "r") != nil } }
+        program.process.signal(SIGTERM)
+        await program.expect(end: .signalled(SIGTERM))
+        #expect(healthy.allSatisfy { $0.value(of: "r") == nil })
+    }
+
     @Test("The fourth field of a ticket is its fencing token")
     func fencingTokenOfTicket() async throws {
         let cluster = try await startCluster(nodes: 1)
