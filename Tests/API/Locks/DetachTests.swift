@@ -22,7 +22,7 @@ struct DetachTests {
     @Test("A ticket waits for a hung node for a tenth of the TTL, and can be adopted afterwards")
     func hungNode() async throws {
         // Unlike detach(), this begins its wait before the clock moves.
-        Task.immediate {
+        _ = immediateTask {
             await lease.waitForSlowerNodes()
             keep(try? await lease.detachWithoutExtension())
         }
@@ -34,7 +34,7 @@ struct DetachTests {
 
     @Test("detach waits for a hung node until its task is cancelled, and then returns the ticket")
     func cancelled() async throws {
-        let detaching = Task.immediate { keep(try? await lease.detach()) }
+        let detaching = immediateTask { keep(try? await lease.detach()) }
         // No event shows that a call does not return.
         try await Task.sleep(for: .milliseconds(200))
         #expect(lease.isValid)
