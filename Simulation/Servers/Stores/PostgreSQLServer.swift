@@ -65,6 +65,19 @@ package final class PostgreSQLServer: LocalSQLServer {
                 "-c", "max_connections=200", "-c", "shared_buffers=16MB",
             ] + settings
         ) { (try? administrate("SELECT 1", in: "postgres")) != nil }
+        // A killed server would leave its segment behind, and no server can start once the kernel's table is full. A segment that is
+        // marked for removal lasts until its last process has ended.
+        shmctl(try sharedMemoryID(), IPC_RMID, nil)
+    }
+
+    /// The ID of the running server's System V shared memory segment, which ends the seventh line of its lock file.
+    package func sharedMemoryID() throws -> Int32 {
+        let file = "\(data)/postmaster.pid"
+        let line = Folder.text(of: file)?.split(separator: "\n", omittingEmptySubsequences: false).dropFirst(6).first
+        guard let id = line?.split(separator: " ").last.flatMap({ Int32($0) }) else {
+            throw ServerProcess.Failure(description: "\(file) names no shared memory segment")
+        }
+        return id
     }
 
     /// Starts a server that replicates this one. Blocks.

@@ -351,6 +351,19 @@ struct SQLNodeTests {
         #expect(server.lifetime(of: "resource") > .seconds(3_000))
     }
 
+    @Test("A killed test server leaves no shared memory segment")
+    func sharedMemory() async throws {
+        let server = try await PostgreSQLServer.start()
+        let id = try server.sharedMemoryID()
+        func segmentExists() -> Bool {
+            var status = shmid_ds()
+            return unsafe shmctl(id, IPC_STAT, &status) == 0
+        }
+        #expect(segmentExists())
+        server.kill()
+        try await eventually("the segment is gone") { !segmentExists() }
+    }
+
     @Test("The release of a ticket is not lost while an extension is being committed, although the key looks expired")
     func extendedAtItsEnd() async throws {
         let server = try await PostgreSQLServer.start(settings: ["-c", "max_prepared_transactions=1"])
