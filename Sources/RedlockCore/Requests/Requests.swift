@@ -75,6 +75,9 @@ extension Requests {
 
 extension Requests {
     /// Does what ``Waiting`` has decided.
+    ///
+    /// A turn can lead to further turns, as when an attempt fails at once. They join this loop. Nothing below it may call it again, or the
+    /// stack would grow with the length of the queue.
     private mutating func takeTurns(effects: inout Effects) {
         while let (index, turn) = waiting.nextTurn() {
             switch turn {
@@ -172,7 +175,6 @@ extension Requests {
             }
             if locks[index].planRetry(after: refusal, effects: &effects) { tryNow(index, effects: &effects) }
         }
-        takeTurns(effects: &effects)
     }
 }
 
@@ -215,6 +217,7 @@ extension Requests {
         case .release: locks[index].recordReleaseVote(vote, from: node, effects: &effects)
         case .adminRequest, .none: break
         }
+        takeTurns(effects: &effects)
     }
 
     /// Acts on a ``HolderLookup`` that has found a holder, also for the requests that are queued behind this one.
@@ -226,7 +229,6 @@ extension Requests {
             locks[index].pause(until: locks[index].deadline(effects.policy), at: effects.now)
         }
         waiting.recordRefusal(index, refusal: refusal)
-        takeTurns(effects: &effects)
     }
 
     /// Fails a vote that reports an implausible fencing counter. A plausible one is remembered, so that the next proposal exceeds it.
@@ -254,6 +256,7 @@ extension Requests {
                 followUp(
                     locks[index].handleShortenedKeys(on: node, by: time, effects: &effects), of: index,
                     effects: &effects)
+                takeTurns(effects: &effects)
             }
         case .listening: waiting.subscribeAll(on: node, effects: &effects)
         case .subscriptionsLost: waiting.forgetSubscriptions(on: node)
@@ -291,6 +294,7 @@ extension Requests {
     private mutating func notify(_ index: Int, by node: Int, isTurn: Bool = false, effects: inout Effects) {
         if locks[index].receiveNotification(from: node, isTurn: isTurn), !backlog.hasAttempt(index) {
             tryNow(index, effects: &effects)
+            takeTurns(effects: &effects)
         }
     }
 }

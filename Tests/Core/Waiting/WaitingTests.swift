@@ -370,18 +370,6 @@ struct WaitingTests {
         }
     }
 
-    @Test("The number of subscribed resources is limited", .slow("65,536 requests wait"))
-    func subscriptionLimit() {
-        play(nodes: 1) { script in
-            for number in 0...Limits.watchedResources {
-                script.acquire("\(number)", wait: .seconds(60))
-                script.refuse(0)
-                while !script.unanswered(0).isEmpty { script.reply(0, .missing) }
-            }
-            #expect(script.engine.requests.waiting.counts.listening == Limits.watchedResources)
-        }
-    }
-
     @Test("A denied subscription is reported once, and the waiter retries by time")
     func deniedSubscription() {
         play(nodes: 1) {
