@@ -4,19 +4,15 @@ package enum Invariant: String, CaseIterable, Sendable {
     case turns = "all turns are taken"
     case changes = "every request change is processed"
     case deadline = "the timer tracks every request's deadline"
-    case standing = "a request and its contention agree on whether it is queued, acquiring or held"
-    case contenders = "every request in a contention is being served"
+    case contenders = "the contentions have the requests that wait for a lock or hold it alone"
+    case wait =
+        "a request that waits for other requests is in their queue, and one that waits for capacity is in the backlog"
     case head = "every queue has a head"
     case heldCount = "the lease count equals the number of held requests"
     case backlog = "the backlog has the requests that have something to send"
     case capacity = "nothing waits in the backlog while the nodes have capacity"
     case demand = "the nodes listen if and only if a resource is watched"
     case subscriptions = "every subscription has a connection"
-}
-
-/// Where a request stands in the contention for its resource.
-enum Standing {
-    case queued, asking, held
 }
 
 /// What all contentions have, counted again.
@@ -54,9 +50,9 @@ extension Engine {
             guard requests.locks.deadlines[index] == lock.deadline(policy) else { return .deadline }
             guard !requests.backlog.isStale(lock), requests.backlog.hasRenewal(index) || !lock.machine.hasUnsentRenewal
             else { return .backlog }
-            let standing = lock.adoption == nil ? lock.standing : nil
-            guard standing == requests.waiting.standing(of: index) else { return .standing }
-            if standing != nil { contenders += 1 }
+            guard lock.isContender == requests.waiting.contains(index) else { return .contenders }
+            guard !lock.isContender || requests.isWaitConsistent(of: index) else { return .wait }
+            if lock.isContender { contenders += 1 }
             if lock.machine.isHeld { held += 1 }
         }
         guard contenders == census.contenders else { return .contenders }
@@ -66,12 +62,15 @@ extension Engine {
 
 extension LockSession {
     /// A shared holder has left its contention, so that the next request can ask.
-    fileprivate var standing: Standing? {
-        switch machine.state {
-        case .idle where [.queued, .overdue].contains(wait): .queued
-        case .idle, .acquiring: .asking
-        case .held: request.mode.hasSharedHolders ? nil : .held
-        case .lost, .releasing, .ended: nil
-        }
+    fileprivate var isContender: Bool {
+        adoption == nil && (machine.isUndecided || machine.isHeld && !request.mode.hasSharedHolders)
+    }
+}
+
+extension Requests {
+    fileprivate func isWaitConsistent(of index: Int) -> Bool {
+        let isBehindOthers = waiting.isQueued(index) && !waiting.isCompanion(index)
+        guard isBehindOthers == [.queued, .overdue].contains(locks[index].wait) else { return false }
+        return if case .capacity = locks[index].wait { backlog.hasAttempt(index) } else { !backlog.hasAttempt(index) }
     }
 }

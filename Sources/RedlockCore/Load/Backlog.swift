@@ -37,10 +37,10 @@ struct Backlog: Sendable {
         policy.nodeTimeout * Limits.timeoutsInBacklog
     }
 
-    /// Lets an attempt wait until the deadline of its request. Returns false, and ends the wait of a new request, if the attempts ahead
-    /// of it will take longer.
+    /// Adds an attempt, and returns until when it may wait. Returns nil, and ends the wait of a new request, if the attempts ahead of it
+    /// will take longer.
     mutating func addAttempt(of lock: inout LockSession, nodes: borrowing Nodes, at context: borrowing Context)
-        -> Bool
+        -> Instant?
     {
         let now = context.now
         let until = max(
@@ -50,11 +50,10 @@ struct Backlog: Sendable {
         let isNewRequest = lock.requestedAt == now
         if isNewRequest, pace.takesLonger(attempts.count, than: until - now) {
             lock.request.deadline = min(lock.request.deadline, now)
-            return false
+            return nil
         }
-        lock.wait = .nextAttempt(at: until)
         attempts.set(Int(lock.id.index), to: lock.requestedAt)
-        return true
+        return until
     }
 
     mutating func addRenewal(of lock: borrowing LockSession, policy: Policy) {

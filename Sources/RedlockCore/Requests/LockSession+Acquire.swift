@@ -154,7 +154,6 @@ extension LockSession {
             refuse(refusal, effects: &effects)
             return .refused(refusal)
         }
-        wait = .nextAttempt(at: request.deadline)
         // A request without a quorum of nodes leaves the queues, because it would keep out those that have one.
         abortAttempt(entry: refusal.reason == .heldByAnother ? queue?.entry : queue?.leavingEntry, effects: &effects)
         if refusal.reason == .unavailable, machine.attempt.tally.votes.contains(where: \.isQuarantined) {
@@ -221,23 +220,11 @@ extension LockSession {
         request.mode = .permit(permit, of: count)
     }
 
-    /// Plans the next attempt. Returns whether it is to begin at once.
-    mutating func planRetry(after refusal: Refusal, effects: inout Effects) -> Bool {
-        var next = effects.now
-        if !updateQueuePosition(after: refusal, effects: &effects) {
-            next = refusals.planNextAttempt(
-                after: machine.attempt, refusal: refusal, interruptedUntil: interruption.end, at: &effects.context)
-        }
-        pause(until: next, at: effects.now)
-        let retryAt = deadline(effects.policy)
-        let waited = effects.now - requestedAt
-        effects.report(.refused(id, refusal, retryAt: retryAt, waited: waited))
-        return next <= effects.now && refusal.reason == .heldByAnother
-    }
-
-    /// A last attempt is made at the deadline, and not skipped. Only split votes lead to attempts after it.
-    mutating func pause(until instant: Instant, at now: Instant) {
-        wait = .nextAttempt(at: now < request.deadline ? min(instant, request.deadline) : instant)
+    /// Returns when to ask again.
+    mutating func nextAttempt(after refusal: Refusal, effects: inout Effects) -> Instant {
+        if updateQueuePosition(after: refusal, effects: &effects) { return effects.now }
+        return refusals.planNextAttempt(
+            after: machine.attempt, refusal: refusal, interruptedUntil: interruption.end, at: &effects.context)
     }
 
     /// Returns whether the request has to ask again at once, to get its entries in the queues.

@@ -4,22 +4,13 @@
 /// that is not Redlock itself. These own their state and read the machine, and none can grant or prolong a lease. The three files
 /// beside this one follow the life of a lock: acquire, hold, release.
 struct LockSession: Sendable {
-    /// What a request waits for while its machine is idle.
-    enum Wait: Hashable, Sendable {
-        /// Other requests of this process are ahead.
-        case queued
-        /// Still queued after its deadline. It gets the outcome of the request ahead.
-        case overdue
-        /// It asks the nodes at this instant at the latest.
-        case nextAttempt(at: Instant)
-    }
-
     let id: LockID
     let requestedAt: Instant
     var request: AcquireRequest
     var machine: LockMachine
 
     // Waiting
+    /// Only Wait.swift changes it.
     var wait = Wait.queued
     var interruption = Interruption()
     /// Nil for a request whose first plain SET succeeds on all nodes.
@@ -77,14 +68,13 @@ struct LockSession: Sendable {
 
     /// When something is due next.
     func deadline(_ policy: Policy) -> Instant {
-        switch (machine.state, wait) {
-        case (.idle, .queued): request.deadline
-        case (.idle, .nextAttempt(let instant)): instant
-        case (.idle, .overdue), (.ended, _): .distantFuture
-        case (.acquiring, _): min(machine.attemptDeadline(policy), machine.patienceEnd(policy))
-        case (.held, _): min(machine.leaseDeadline(policy), repairs.deadline(for: machine.lease))
-        case (.lost, _): releasesAtExpiry ? machine.lease.validUntil : .distantFuture
-        case (.releasing, _): minimumHold.keepsKey ? minimumHold.nextTry : machine.release.deadline
+        switch machine.state {
+        case .idle: wait.end(for: request)
+        case .acquiring: min(machine.attemptDeadline(policy), machine.patienceEnd(policy))
+        case .held: min(machine.leaseDeadline(policy), repairs.deadline(for: machine.lease))
+        case .lost: releasesAtExpiry ? machine.lease.validUntil : .distantFuture
+        case .releasing: minimumHold.keepsKey ? minimumHold.nextTry : machine.release.deadline
+        case .ended: .distantFuture
         }
     }
 

@@ -1,13 +1,13 @@
 /// The part of the engine that serves callers. It passes each input to its ``LockSession``, and decides when a session may ask the nodes.
 ///
 /// A session sees only its own request. What concerns several is here: ``Waiting`` lets one request for each resource ask, and the
-/// ``Backlog`` holds back what the nodes have no capacity for. Neither can grant a lock.
+/// ``Backlog`` holds back what the nodes have no capacity for. Neither can grant a lock. Wait.swift takes a request through both.
 struct Requests: Sendable {
-    private(set) var locks = LockTable()
-    private(set) var waiting = Waiting()
-    private(set) var backlog = Backlog()
-    private var counters = FencingCounters()
-    private var permits = LocalPermits()
+    var locks = LockTable()
+    var waiting = Waiting()
+    var backlog = Backlog()
+    var counters = FencingCounters()
+    var permits = LocalPermits()
 
     var isHolding: Bool { locks.heldCount > 0 }
     var deadline: Instant { min(locks.deadlines.first?.deadline ?? .distantFuture, waiting.deadline) }
@@ -22,11 +22,7 @@ extension Requests {
     mutating func acquire(_ lock: LockID, request: AcquireRequest, effects: inout Effects) {
         let index = locks.begin(lock, request: request, at: effects.now)
         guard !effects.batch.isShuttingDown else { return locks[index].abandon(.shutDown, effects: &effects) }
-        let key = ResourceKey(bytes: request.key, isList: request.mode == .several)
-        // Behind a holder of this process, the request waits for that holder, and not for the nodes.
-        if !waiting.isHeld(key) { locks[index].updateInterruption(effects) }
-        waiting.join(
-            index, key: key, want: Want(request.mode), deadline: locks[index].request.deadline, at: effects.context)
+        enqueue(index, effects: &effects)
         takeTurns(effects: &effects)
     }
 
@@ -41,7 +37,7 @@ extension Requests {
 
     mutating func cancel(_ lock: LockID, effects: inout Effects) {
         guard let index = locks.index(of: lock) else { return }
-        locks[index].abandon(.cancelled, ahead: waiting.ahead(of: index), effects: &effects)
+        locks[index].abandon(.cancelled, ahead: ahead(of: index), effects: &effects)
     }
 
     mutating func release(_ lock: LockID, effects: inout Effects) {
@@ -67,114 +63,7 @@ extension Requests {
     }
 
     mutating func shutDown(effects: inout Effects) {
-        for index in locks.used { locks[index].shutDown(ahead: waiting.ahead(of: index), effects: &effects) }
-    }
-}
-
-// MARK: - When an attempt begins
-
-extension Requests {
-    /// Does what ``Waiting`` has decided.
-    ///
-    /// A turn can lead to further turns, as when an attempt fails at once. They join this loop. Nothing below it may call it again, or the
-    /// stack would grow with the length of the queue.
-    private mutating func takeTurns(effects: inout Effects) {
-        while let (index, turn) = waiting.nextTurn() {
-            switch turn {
-            case .pause(let end) where effects.now < locks[index].request.deadline:
-                locks[index].pause(until: end, at: effects.now)
-            case .tryNow, .pause: tryNow(index, effects: &effects)
-            case .queued(let count):
-                // Its first attempt must come before the waiters of other processes that arrive later, so it needs an order.
-                if effects.policy.hasQueues, locks[index].request.deadline > effects.now {
-                    locks[index].queue = QueueState()
-                    effects.nodes.sampleClocks(&effects.batch)
-                }
-                effects.report(.queued(locks[index].id, behind: count))
-            case .overdue:
-                locks[index].wait = .overdue
-                hurryHead(of: index, at: effects.context)
-            case .refuse(let refusal): locks[index].refuse(refusal, effects: &effects)
-            case .refuseBehindHolder(let holder):
-                let votes: [Vote] = locks[holder].machine.attempt.tally.votes.map {
-                    $0 == .granted ? .heldByAnother : .notAsked
-                }
-                var refusal = Refusal(reason: .heldByAnother, attempts: 0, votes: votes)
-                refusal.ahead = .holder
-                locks[index].refuse(refusal, effects: &effects)
-            }
-        }
-    }
-
-    /// Begins an attempt, or lets it wait for capacity.
-    private mutating func tryNow(_ index: Int, effects: inout Effects) {
-        guard backlog.mustWait(effects.nodes, at: effects.context) else {
-            return beginAttempt(index, effects: &effects)
-        }
-        guard backlog.addAttempt(of: &locks[index], nodes: effects.nodes, at: effects.context) else {
-            return failWithoutCapacity(index, effects: &effects)
-        }
-        hurryHead(of: index, at: effects.context)
-    }
-
-    private mutating func beginAttempt(_ index: Int, effects: inout Effects) {
-        precondition(!effects.batch.isShuttingDown, "cannot begin an attempt during shutdown")
-        let token = counters.propose(for: locks[index].request, at: effects.now)
-        // A plain SET until there is contention, because it costs a node least.
-        let isContended =
-            locks[index].machine.attempt.number > 0 || locks[index].request.mode != .exclusive
-            || locks[index].queue != nil || waiting.isListening(for: index)
-        if isContended {
-            locks[index].prepareContendedAttempt(
-                waits: !waiting.isCompanion(index), permits: &permits, effects: &effects)
-        }
-        let unfenced: Verb.Acquisition = isContended ? .contended : .plain
-        let acquisition: Verb.Acquisition = token.map { .fenced(proposedToken: $0) } ?? unfenced
-        followUp(locks[index].acquire(acquisition, effects: &effects), of: index, effects: &effects)
-    }
-
-    private mutating func failWithoutCapacity(_ index: Int, effects: inout Effects) {
-        backlog.reportOverload(&effects.batch)
-        backlog.remove(index)
-        followUp(locks[index].failWithoutCapacity(effects: &effects), of: index, effects: &effects)
-    }
-
-    /// Shortens the time of an attempt in the backlog, if a request behind it is overdue and waits for its outcome.
-    private mutating func hurryHead(of index: Int, at context: borrowing Context) {
-        guard let head = waiting.headWithOverdue(of: index), backlog.hasAttempt(head) else { return }
-        let until = min(locks[head].deadline(context.policy), context.now + Backlog.shortestWait(context.policy))
-        locks[head].wait = .nextAttempt(at: until)
-    }
-
-    /// Passes the outcome of an attempt on to the requests that are queued behind it, and plans the next attempt.
-    private mutating func followUp(
-        _ outcome: LockSession.Outcome?, of index: Int, effects: inout Effects
-    ) {
-        switch outcome {
-        case nil: return
-        case .granted:
-            // Renewals are staggered only if there are more leases than the smallest in-flight limit can renew at once.
-            let groupSize = effects.policy.inFlightLimit.lowerBound
-            if locks.heldCount >= groupSize {
-                Backlog.staggerFirstRenewal(of: &locks[index].machine, group: index / groupSize)
-            }
-            waiting.recordGrant(index, at: effects.context)
-        case .refused(let refusal):
-            // A companion leaves at once, because a grant to the head would admit it again.
-            if waiting.recordRefusal(index, refusal: refusal) { waiting.leave(index) }
-        case .retry(let refusal):
-            permits.giveBack(index)
-            if waiting.recordRefusal(index, refusal: refusal) {
-                locks[index].wait = .queued
-                break
-            }
-            if refusal.reason == .heldByAnother,
-                locks[index].request.deadline > effects.now + Limits.shortestWatchedWait
-            {
-                waiting.listen(for: index, effects: &effects)
-            }
-            if locks[index].planRetry(after: refusal, effects: &effects) { tryNow(index, effects: &effects) }
-        }
+        for index in locks.used { locks[index].shutDown(ahead: ahead(of: index), effects: &effects) }
     }
 }
 
@@ -209,7 +98,7 @@ extension Requests {
         case .repair(_, let round): locks[index].recordRepair(vote, from: node, round: round, effects: &effects)
         case .lookup:
             // A companion has gone back to the queue, where it gets the answer of the head.
-            if waiting.ahead(of: index) == nil,
+            if !waiting.isQueued(index),
                 let refusal = locks[index].recordLookup(reply?.answer, from: node, policy: effects.policy)
             {
                 waitForHolder(index, refusal: refusal, effects: &effects)
@@ -218,17 +107,6 @@ extension Requests {
         case .adminRequest, .none: break
         }
         takeTurns(effects: &effects)
-    }
-
-    /// Acts on a ``HolderLookup`` that has found a holder, also for the requests that are queued behind this one.
-    private mutating func waitForHolder(_ index: Int, refusal: Refusal, effects: inout Effects) {
-        for waiter in [index] + waiting.queued(behind: index) { locks[waiter].endInterruption(at: effects.context) }
-        if locks[index].request.deadline <= effects.now {
-            locks[index].refuse(refusal, effects: &effects)
-        } else {
-            locks[index].pause(until: locks[index].deadline(effects.policy), at: effects.now)
-        }
-        waiting.recordRefusal(index, refusal: refusal)
     }
 
     /// Fails a vote that reports an implausible fencing counter. A plausible one is remembered, so that the next proposal exceeds it.
@@ -271,30 +149,6 @@ extension Requests {
                 case .turn, .free: notify(head, by: node, isTurn: message != .free, effects: &effects)
                 }
             }
-        }
-    }
-
-    /// Call it when the availability of a node has changed.
-    mutating func updateInterruptions(_ effects: borrowing Effects) {
-        for index in locks.used where locks[index].machine.isUndecided && waiting.ahead(of: index) != .holder {
-            let before = locks[index].request.deadline
-            locks[index].updateInterruption(effects)
-            let deadline = locks[index].request.deadline
-            switch (locks[index].machine.state, locks[index].wait) {
-            case (.idle, .overdue) where deadline > before:
-                locks[index].wait = .queued
-                waiting.resumeWait(of: index)
-            case (.idle, .nextAttempt(let until)) where deadline < before && !backlog.hasAttempt(index):
-                locks[index].wait = .nextAttempt(at: min(until, deadline))
-            default: break
-            }
-        }
-    }
-
-    private mutating func notify(_ index: Int, by node: Int, isTurn: Bool = false, effects: inout Effects) {
-        if locks[index].receiveNotification(from: node, isTurn: isTurn), !backlog.hasAttempt(index) {
-            tryNow(index, effects: &effects)
-            takeTurns(effects: &effects)
         }
     }
 }
@@ -385,12 +239,6 @@ extension Requests {
         guard locks[index].machine.state == .idle else {
             return followUp(locks[index].handleTimer(effects: &effects), of: index, effects: &effects)
         }
-        switch locks[index].wait {
-        case .queued, .overdue:
-            if locks[index].interruption.hasOccurred { waiting.forgetOutage(aheadOf: index) }
-            waiting.endWait(of: index)
-        case .nextAttempt where backlog.hasAttempt(index): failWithoutCapacity(index, effects: &effects)
-        case .nextAttempt: tryNow(index, effects: &effects)
-        }
+        handleEndOfWait(of: index, effects: &effects)
     }
 }

@@ -7,7 +7,6 @@ struct Contention: Sendable {
     let key: ResourceKey
     /// The index of the request that asks the nodes or holds the lock; nil between two of them.
     var head: Int?
-    var isHeld = false
     private(set) var queue = WaiterQueue()
     var companions = Companions()
     /// The queued requests whose wait is over, and whose answer is not known yet. For look-up only.

@@ -1,26 +1,21 @@
 /// The part of the engine that decides which request of this process asks the nodes for a resource: see ``Contention``.
 ///
-/// In: requests that join, leave, are granted or refused. Out: a ``Turn`` for a request. It knows a request only by its index, and is
-/// handed ``Effects`` to subscribe. Its state is private to this file.
+/// In: requests that join, leave, are granted or refused. Out: a ``Turn`` for a request. It keeps the order and the subscriptions, and
+/// changes no request. Its state is private to this file.
 struct Waiting: Sendable {
     /// What a request is to do.
     enum Turn {
         case tryNow
         case pause(until: Instant)
-        case queued(behind: Int)
-        /// Its wait in the queue is over, but its answer is not known yet.
-        case overdue
-        /// Its wait in the queue is over, and it has left. It gets the last refusal of the requests ahead.
+        /// Its wait in the queue is over, and it has left.
         case refuse(Refusal)
-        /// The same, while the request with this index holds the lock.
-        case refuseBehindHolder(Int)
     }
 
     enum Member: Sendable {
         /// It is in no contention.
         case none
         /// It is the only request for its resource, as most are. Its contention is made when another request comes, or it listens.
-        case alone(ResourceKey, isHeld: Bool)
+        case alone(ResourceKey)
         /// It is the head of the contention with this index, or in its queue.
         case contending(Int, isQueued: Bool)
     }
@@ -52,16 +47,14 @@ struct Waiting: Sendable {
         if case .contending(let entry, _) = member(index) { entry } else { nil }
     }
 
-    /// The same, but the contention of a request that is alone is made now.
-    private mutating func makeContention(for index: Int, at now: Instant) -> Int? {
-        guard case .alone(let key, let isHeld) = member(index) else { return contention(of: index) }
+    subscript(contentionOf index: Int) -> Contention? { contention(of: index).map { contentions[$0] } }
+
+    /// Returns the index of a request's contention, which is made now if the request is alone.
+    private mutating func makeContention(for index: Int) -> Int? {
+        guard case .alone(let key) = member(index) else { return contention(of: index) }
         uncontended[key.shortDigest] = nil
         let entry = contentions.add(Contention(key: key, head: index))
         members[index] = .contending(entry, isQueued: false)
-        if isHeld {
-            contentions[entry].isHeld = true
-            contentions[entry].busySince = now
-        }
         return entry
     }
 }
@@ -69,35 +62,49 @@ struct Waiting: Sendable {
 // MARK: - The queue in this process
 
 extension Waiting {
-    /// Adds a request. A turn follows.
-    mutating func join(_ index: Int, key: ResourceKey, want: Want, deadline: Instant, at context: borrowing Context) {
+    /// Adds a request. Returns how many requests it has to wait for; nil if it gets its turn at once.
+    mutating func join(_ index: Int, key: ResourceKey, among locks: borrowing LockTable, at now: Instant) -> Int? {
         while members.count <= index {
             members.append(.none)
             wants.append(.whole)
         }
-        wants[index] = want
+        wants[index] = Want(locks[index].request.mode)
         guard case .none = members[index] else { preconditionFailure("the request has already joined") }
         precondition(vacated.isEmpty, "the previous input was not fully processed")
         // If the digests collide, the other request is for another resource. A contention does it no harm.
-        if let other = uncontended[key.shortDigest] { _ = makeContention(for: Int(other), at: context.now) }
-        guard let entry = contentions.index(of: key) else {
-            members[index] = .alone(key, isHeld: false)
-            uncontended[key.shortDigest] = Int32(index)
-            return turns.append((index, .tryNow))
+        if let other = uncontended[key.shortDigest].map(Int.init), let entry = makeContention(for: other),
+            locks[other].machine.isHeld
+        {
+            contentions[entry].busySince = now
         }
-        if contentions[entry].isIdle {
+        guard let entry = contentions.index(of: key) else {
+            members[index] = .alone(key)
+            uncontended[key.shortDigest] = Int32(index)
+            turns.append((index, .tryNow))
+            return nil
+        }
+        guard !contentions[entry].isIdle else {
             contentions[entry].head = index
             contentions[entry].lingersUntil = .distantFuture
             members[index] = .contending(entry, isQueued: false)
             turns.append((index, .tryNow))
-        } else {
-            contentions[entry].enqueue(index)
-            members[index] = .contending(entry, isQueued: true)
-            admitCompanions(entry)
-            guard !isCompanion(index) else { return }
-            turns.append((index, .queued(behind: contentions[entry].queue.count)))
-            if deadline <= context.now { endWait(of: index) }
+            return nil
         }
+        contentions[entry].enqueue(index)
+        members[index] = .contending(entry, isQueued: true)
+        admitCompanions(entry)
+        return isCompanion(index) ? nil : contentions[entry].queue.count
+    }
+
+    /// The request of this process that asks for the resource or holds it; nil if there is none.
+    func head(of key: ResourceKey) -> Int? {
+        if let index = uncontended[key.shortDigest], case .alone(key) = members[Int(index)] { return Int(index) }
+        return contentions.index(of: key).flatMap { contentions[$0].head }
+    }
+
+    /// Whether the request is behind a head. It may be asking the nodes as a companion.
+    func isQueued(_ index: Int) -> Bool {
+        if case .contending(_, isQueued: true) = member(index) { true } else { false }
     }
 
     /// Whether the request is asking the nodes from its place in the queue.
@@ -121,11 +128,10 @@ extension Waiting {
     mutating func leave(_ index: Int) {
         switch member(index) {
         case .none: return
-        case .alone(let key, _): uncontended[key.shortDigest] = nil
+        case .alone(let key): uncontended[key.shortDigest] = nil
         case .contending(let entry, isQueued: true): contentions[entry].dequeue(index)
         case .contending(let entry, isQueued: false):
             contentions[entry].head = nil
-            contentions[entry].isHeld = false
             vacated.append(entry)
         }
         members[index] = .none
@@ -155,62 +161,40 @@ extension Waiting {
         return .pause(until: context.now + context.policy.retryDelay(random: context.random()))
     }
 
-    /// A shared holder leaves, so that the next request may ask.
-    mutating func recordGrant(_ index: Int, at context: borrowing Context) {
-        switch member(index) {
-        case .none: return
-        case .alone(let key, _): members[index] = .alone(key, isHeld: true)
-        case .contending(let entry, isQueued: true): contentions[entry].companions.recordGrant(toHead: false)
-        case .contending(let entry, isQueued: false):
-            contentions[entry].isHeld = true
-            contentions[entry].latestRefusal = nil
-            contentions[entry].busySince = min(contentions[entry].busySince, context.now)
-            contentions[entry].companions.recordGrant(toHead: true)
-            // An overdue request asks now, or is refused. If it waited for more outcomes, its answer would have no deadline.
-            admitCompanions(entry)
-            answerOverdue(entry)
-        }
-        if wants[index] != .whole { leave(index) }
+    mutating func recordGrant(_ index: Int, at now: Instant) {
+        guard let entry = contention(of: index) else { return }
+        contentions[entry].companions.recordGrant(toHead: !isQueued(index))
+        guard !isQueued(index) else { return }
+        contentions[entry].latestRefusal = nil
+        contentions[entry].busySince = min(contentions[entry].busySince, now)
+        admitCompanions(entry)
     }
 
-    /// Split votes answer no other request, until they count as an outage.
-    ///
-    /// - Returns: Whether the request was a companion, and now waits in the queue.
-    @discardableResult
+    mutating func recordSplit(_ index: Int) {
+        guard let entry = contention(of: index) else { return }
+        contentions[entry].busySince = .distantFuture
+        if !isCompanion(index) { contentions[entry].latestRefusal = nil }
+    }
+
+    /// Returns whether the request was a companion, and now waits in the queue.
     mutating func recordRefusal(_ index: Int, refusal: Refusal) -> Bool {
         guard let entry = contention(of: index) else { return false }
         contentions[entry].busySince = .distantFuture
-        guard !refusal.isSplit || refusal.reason != .heldByAnother else {
-            if !isCompanion(index) { contentions[entry].latestRefusal = nil }
-            return false
-        }
         contentions[entry].latestRefusal = refusal
-        answerOverdue(entry)
         contentions[entry].companions.recordRefusal(refusal.reason)
         contentions[entry].companions.candidate = contentions[entry].queue.first
         return contentions[entry].companions.remove(index)
     }
 
-    /// Ends the wait of a queued request. If nothing is known yet, its answer follows when the head has one.
-    mutating func endWait(of index: Int) {
-        guard case .contending(let entry, isQueued: true) = member(index) else { return }
-        if contentions[entry].isHeld, let holder = contentions[entry].head {
-            turns.append((index, .refuseBehindHolder(holder)))
-        } else if var refusal = contentions[entry].latestRefusal {
-            refusal.attempts = 0
-            refusal.ahead = .contender
-            refusal.pause = nil
-            turns.append((index, .refuse(refusal)))
-        } else {
-            if contentions[entry].overdue.insert(index).inserted { turns.append((index, .overdue)) }
-            return
-        }
+    /// Takes out a queued request, whose turn is this answer.
+    mutating func refuse(_ index: Int, with refusal: Refusal) {
+        turns.append((index, .refuse(refusal)))
         leave(index)
     }
 
-    /// Lets a request go on waiting in the queue, whose wait was over.
-    mutating func resumeWait(of index: Int) {
-        if let entry = contention(of: index) { contentions[entry].overdue.remove(index) }
+    mutating func setOverdue(_ isOverdue: Bool, for index: Int) {
+        guard let entry = contention(of: index) else { return }
+        if isOverdue { contentions[entry].overdue.insert(index) } else { contentions[entry].overdue.remove(index) }
     }
 
     /// Forgets that the head of a request's contention found the nodes unavailable, so that its next attempt gives the answer.
@@ -221,28 +205,13 @@ extension Waiting {
         contentions[entry].latestRefusal = nil
     }
 
-    private mutating func answerOverdue(_ entry: Int) {
-        let overdue = contentions[entry].overdue
-        guard !overdue.isEmpty else { return }
-        let inOrder = contentions[entry].queue.all.filter(overdue.contains)
-        for index in inOrder { endWait(of: index) }
+    /// In the order of the queue.
+    func overdue(inContentionOf index: Int) -> [Int] {
+        guard let entry = contention(of: index), !contentions[entry].overdue.isEmpty else { return [] }
+        return contentions[entry].queue.all.filter(contentions[entry].overdue.contains)
     }
 
     func queued(behind head: Int) -> [Int] { contention(of: head).map { Array(contentions[$0].queue.all) } ?? [] }
-
-    /// What is ahead of a request in this process; nil unless it is queued.
-    func ahead(of index: Int) -> Refusal.Ahead? {
-        guard case .contending(let entry, isQueued: true) = member(index) else { return nil }
-        return contentions[entry].isHeld ? .holder : .contender
-    }
-
-    /// Whether a request of this process holds the resource, and keeps others out.
-    func isHeld(_ key: ResourceKey) -> Bool {
-        if let index = uncontended[key.shortDigest], case .alone(key, let isHeld) = members[Int(index)] {
-            return isHeld
-        }
-        return contentions.index(of: key).map { contentions[$0].isHeld } == true
-    }
 
     /// The head of a request's contention, if a request behind it has no time left and waits for its outcome.
     func headWithOverdue(of index: Int) -> Int? {
@@ -261,7 +230,7 @@ extension Waiting {
     mutating func listen(for index: Int, effects: inout Effects) {
         guard !isListening(for: index), contentions.listeningCount < Limits.watchedResources,
             !effects.batch.isShuttingDown,
-            let entry = makeContention(for: index, at: effects.now)
+            let entry = makeContention(for: index)
         else { return }
         contentions.beginListening(entry)
         for node in effects.nodes.all { subscribe(entry, on: node, effects: &effects) }
@@ -331,18 +300,13 @@ extension Waiting {
 // MARK: - For the check of the engine
 
 extension Waiting {
-    /// Where a request stands in its contention; nil if it is in none.
-    func standing(of index: Int) -> Standing? {
+    /// Whether the request is a head, or in a queue.
+    func contains(_ index: Int) -> Bool {
         switch member(index) {
-        case .none: return nil
-        case .alone(let key, let isHeld):
-            guard uncontended[key.shortDigest] == Int32(index), contentions.index(of: key) == nil else { return nil }
-            return isHeld ? .held : .asking
-        case .contending where isCompanion(index): return .asking
-        case .contending(let entry, isQueued: true): return contentions[entry].queue.contains(index) ? .queued : nil
-        case .contending(let entry, isQueued: false):
-            guard contentions[entry].head == index else { return nil }
-            return contentions[entry].isHeld ? .held : .asking
+        case .none: false
+        case .alone(let key): uncontended[key.shortDigest] == Int32(index) && contentions.index(of: key) == nil
+        case .contending(let entry, isQueued: true): contentions[entry].queue.contains(index)
+        case .contending(let entry, isQueued: false): contentions[entry].head == index
         }
     }
 
