@@ -199,6 +199,13 @@ struct CheckerTests {
                 guard isBroken else { return story.grant(1, story.attempt(1, at: 1_010), at: 1_020, until: 2_000) }
                 story.add(.refused(caller: 1, attempts: 1, wasOutvoted: true), at: 1_020)
             }
+        case .falseRefusal:
+            pair { story, isBroken in
+                story.hold(0, at: 100, until: 2_078)
+                story.giveBack(0, 0, at: 500)
+                story.ask(1, at: isBroken ? 2_000 : 490)
+                story.add(.refused(caller: 1, attempts: 1, wasOutvoted: true), at: isBroken ? 2_010 : 510)
+            }
         case .idle:
             pair { story, isBroken in
                 story.schedule.options.uses = [.permits]

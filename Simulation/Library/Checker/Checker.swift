@@ -38,7 +38,7 @@ package struct Checker: Sendable {
             all += [
                 Validity(), QuarantineRule(), Veto(), Ownership(), RepairRule(), Answers(), RequestLimits(),
                 ReportedTimes(), Deadlines(),
-                LossNotice(), ClientClockGain(), RunOnce(), MinimumHolds(),
+                LossNotice(), ClientClockGain(), RunOnce(), MinimumHolds(), TrueRefusals(),
             ]
         }
         if evidence == .everything, judgesProgress {

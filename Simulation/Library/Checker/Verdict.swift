@@ -61,6 +61,8 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     case idle
     /// Without any fault, all contenders for a free lock were refused.
     case winner
+    /// A caller was told that another client holds the lock, although no holder or waiter was in its way.
+    case falseRefusal = "false-refusal"
     /// A request was refused, or a lease was lost, although the nodes could have served all in time.
     case load
     /// An engine was due again and again and did nothing, or the run used too many steps. The run would not have
@@ -83,7 +85,9 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     private static let indices = Dictionary(uniqueKeysWithValues: allCases.enumerated().map { ($1, $0) })
 
     /// Whether a violation can harm the work that the lock protects.
-    package var isSafety: Bool { !isLiveness && ![.answers, .durations, .load, .passing].contains(self) }
+    package var isSafety: Bool {
+        !isLiveness && ![.answers, .durations, .load, .passing, .falseRefusal].contains(self)
+    }
 
     package var isLiveness: Bool {
         switch self {

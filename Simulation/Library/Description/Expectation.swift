@@ -8,7 +8,7 @@ package struct Expectation: Sendable {
         case failure([Oracle])
         case bug(Oracle)
         case broken(Assumption)
-        case grants(Int)
+        case grants(ClosedRange<Int>)
         case losses(Int)
         case grant(during: ClosedRange<Int64>)
         case firstLoss(during: ClosedRange<Int64>)
@@ -23,7 +23,7 @@ package struct Expectation: Sendable {
         Expected results:
             --expect held                 no check fails; or outside-guarantee
             --expect overlap              this check fails; or stale-write
-            --expect 'grants 2'           exactly 2 locks are granted; or `losses N`
+            --expect 'grants 2'           2 locks are granted (or 2..5); or `losses N`
             --expect 'grant-at 30s..31s'  a grant in this interval; or `first-loss-at`
             --expect 'max-failures 0'     maximum number of failed requests
         """
@@ -39,7 +39,7 @@ package struct Expectation: Sendable {
         case "held", "outside-guarantee": claim = .verdict(try SettingValue(name: "--expect", text: text).choice())
         case "bug": claim = .bug(try value.choice())
         case "broken": claim = .broken(try value.choice())
-        case "grants": claim = .grants(try value.integer(in: 0...1_000_000))
+        case "grants": claim = .grants(try value.counts())
         case "losses": claim = .losses(try value.integer(in: 0...1_000_000))
         case "grant-at": claim = .grant(during: try value.timeRange())
         case "first-loss-at": claim = .firstLoss(during: try value.timeRange())
@@ -75,7 +75,7 @@ package struct Expectation: Sendable {
         case .verdict(let verdict): outcome.verdict == verdict
         case .failure(let oracles): outcome.violations.contains { oracles.contains($0.oracle) }
         case .broken(let assumption): outcome.violations.contains { $0.excuse?.assumption == assumption }
-        case .grants(let count): outcome.grants == count
+        case .grants(let counts): counts.contains(outcome.grants)
         case .losses(let count): outcome.losses == count
         case .grant(let span): outcome.measurements.leases.contains { span.contains($0.lowerBound) }
         case .firstLoss(let span): outcome.firstLoss.map { span.contains($0.at) } ?? false
@@ -85,6 +85,17 @@ package struct Expectation: Sendable {
     }
 
     fileprivate var isOfBug: Bool { if case .bug = claim { true } else { false } }
+}
+
+extension SettingValue {
+    /// Reads `2` or `2..5`.
+    fileprivate func counts() throws -> ClosedRange<Int> {
+        let ends = try parts(separatedBy: "..").map { try $0.integer(in: 0...1_000_000) }
+        guard (1...2).contains(ends.count), let low = ends.first, let high = ends.last, low <= high else {
+            throw error(expected: "a number, or a range such as 2..5")
+        }
+        return low...high
+    }
 }
 
 extension [Expectation] {

@@ -19,7 +19,7 @@ struct ObservedNode: Sendable {
     /// When it last came back with a key that had been released or replaced.
     private(set) var staleKeyAt = -Clock.never
     /// The keys of each resource, and when its last key was removed.
-    private var keys: [[HistoryRecord.Key]]
+    private(set) var keys: [[HistoryRecord.Key]]
     private var freedAt: [Int64]
 
     init(resources: Int) {

@@ -63,6 +63,17 @@ extension Mutant {
                     $0.options.wait = 0
                 }),
             patched(
+                "refusal-answers-all", summary: "a reader inherits the refusal of a writer that other readers kept out",
+                killedBy: [.falseRefusal],
+                workload: {
+                    $0.waitInQueue(for: .shared)
+                    $0.options.clients = 2
+                    $0.options.workersPerClient = 8
+                    $0.options.readers = 800
+                    $0.options.think = SimulationOptions.milliseconds(20)
+                    $0.options.wait = 0
+                }),
+            patched(
                 "readers-ignore-writers", summary: "a node admits a reader while a writer holds the lock",
                 killedBy: twoHolders,
                 workload: { $0.use(as: .shared) }),

@@ -40,6 +40,8 @@ struct LockSession: Sendable {
             LockTerms(ttl: request.ttl, maximumHold: request.maximumHold, autoRenew: request.autoRenew))
     }
 
+    var want: Want { Want(request.mode) }
+
     var refusals: RefusalDetails {
         get { storedRefusals ?? RefusalDetails() }
         set { storedRefusals = newValue }

@@ -2,7 +2,7 @@
 ///
 /// If they took turns, a process would get one grant in each round trip. The rule: *a shared request asks at once, unless it is behind a
 /// request of another kind, or one that was refused.* It keeps its place in the queue meanwhile, and waits there if it is refused. So only
-/// the head waits at the nodes, and a writer is passed by no later reader.
+/// the head waits at the nodes, and a writer is passed by no later reader. An overdue request also makes its last attempt as a companion.
 struct Companions: Sendable {
     /// For look-up only.
     private(set) var asking: Set<Int> = []
@@ -15,17 +15,13 @@ struct Companions: Sendable {
     private var permitWindow = Limits.permits
 
     /// Whether one more request may ask beside a head that wants this.
-    ///
-    /// - Parameter isOverdue: Whether this is its last chance. It would otherwise be refused although permits may be free.
-    func haveRoom(for want: Want, isOverdue: Bool) -> Bool {
-        let limit =
-            switch want {
-            case .whole: 1
-            case .share: Int.max
-            case .permit(let count): isOverdue ? Int(count) : min(Int(count), permitWindow)
-            }
-        return !isRefused && asking.count + 1 < limit
+    func haveRoom(for want: Want) -> Bool {
+        let window = want.permits == nil ? Int.max : permitWindow
+        return !isRefused && asking.count + 1 < window && canAllBeGranted(with: want)
     }
+
+    /// Whether the lock has room for the head, its companions, and one more request that wants this.
+    func canAllBeGranted(with want: Want) -> Bool { want != .whole && asking.count + 1 < want.permits ?? .max }
 
     /// Returns false if the request is asking already.
     mutating func add(_ index: Int) -> Bool { asking.insert(index).inserted }

@@ -1,7 +1,7 @@
 /// The requests of this process for one resource.
 ///
 /// If all of them asked the nodes, they would compete with each other. The rule: *they queue in order, and only the head asks the
-/// nodes or holds the lock.* A request whose wait ends in the queue gets the answer that the head got last. Readers and requests
+/// nodes or holds the lock.* A request whose wait ends in the queue usually gets a ``SharedRefusal``. Readers and requests
 /// for permits do not compete, so they may ask together: see ``Companions``.
 struct Contention: Sendable {
     let key: ResourceKey
@@ -9,10 +9,10 @@ struct Contention: Sendable {
     var head: Int?
     private(set) var queue = WaiterQueue()
     var companions = Companions()
-    /// The queued requests whose wait is over, and whose answer is not known yet. For look-up only.
-    var overdue: Set<Int> = []
-    /// What the nodes last said, if it answers queued requests too.
-    var latestRefusal: Refusal?
+    /// Whether a queued request has become overdue since the last outcome. It saves a search of the queue after each one.
+    var hasOverdue = false
+    /// What the nodes last said; nil after a grant or split votes.
+    var latestRefusal: SharedRefusal?
     /// Since when this process has had the lock without a break; the distant future if it has not.
     var busySince = Instant.distantFuture
     /// The nodes at which the resource's channels are subscribed to; nil if this process does not listen to them.
@@ -36,8 +36,5 @@ struct Contention: Sendable {
         if companions.candidate == index { companions.candidate = queue.next(after: index) }
         companions.remove(index)
         queue.remove(index)
-        overdue.remove(index)
-        // A burst of requests leaves no large buffer behind.
-        if queue.isEmpty { overdue = [] }
     }
 }

@@ -1,22 +1,6 @@
 // The evidence that goes with a refusal. No decision depends on it.
 
 extension Refusal {
-    /// The answer to a queued request while another request of its process holds the lock, with these votes.
-    init(behindHolderOf tally: Tally) {
-        self.init(
-            reason: .heldByAnother, attempts: 0, votes: tally.votes.map { $0 == .granted ? .heldByAnother : .notAsked })
-        ahead = .holder
-    }
-
-    /// This refusal as the answer to a request that has made no attempt of its own.
-    var forQueuedRequest: Refusal {
-        var refusal = self
-        refusal.attempts = 0
-        refusal.ahead = .contender
-        refusal.pause = nil
-        return refusal
-    }
-
     /// Shows the votes of recovering nodes as failed, if the attempt has failed only because they do not count.
     mutating func explainRecovery(
         of recovering: NodeSet, in tally: Tally, for workload: Workload, effects: borrowing Effects

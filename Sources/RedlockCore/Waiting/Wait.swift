@@ -17,7 +17,7 @@
 /// stores without wait queues, a turn may begin with a `backoff`.
 ///
 /// A failed attempt ends the request if it has no time or attempts left. In `queued` and `overdue`, a request is refused without an attempt
-/// of its own, by the answer to a request ahead. A cancellation or a shutdown ends every state.
+/// of its own, by a ``SharedRefusal``. A cancellation or a shutdown ends every state.
 ///
 /// Only this file changes the state. ``Waiting`` keeps the order of the requests for each resource, and the ``Backlog`` keeps the order of
 /// those that wait for capacity.
@@ -61,7 +61,7 @@ extension Requests {
         if !isHolder(waiting.head(of: key)) { locks[index].updateInterruption(effects) }
         guard let count = waiting.join(index, key: key, among: locks, at: effects.now) else { return }
         effects.report(.queued(locks[index].id, behind: count))
-        guard locks[index].request.deadline > effects.now else { return endWait(of: index, at: effects.context) }
+        guard locks[index].request.deadline > effects.now else { return endWait(of: index, effects: &effects) }
         // Its first attempt must come before the waiters of other processes that arrive later, so it needs an order.
         if effects.policy.hasQueues {
             locks[index].queue = QueueState()
@@ -74,31 +74,70 @@ extension Requests {
     /// What is ahead of a request in this process; nil unless it is queued.
     func ahead(of index: Int) -> Refusal.Ahead? {
         guard waiting.isQueued(index) else { return nil }
-        return isHolder(waiting[contentionOf: index]?.head) ? .holder : .contender
+        return isHolder(waiting.head(for: index)) ? .holder : .contender
     }
 
-    /// queued → refused, or overdue if no answer is known yet
-    private mutating func endWait(of index: Int, at context: borrowing Context) {
-        if let head = waiting[contentionOf: index]?.head, isHolder(head) {
-            waiting.refuse(index, with: Refusal(behindHolderOf: locks[head].machine.attempt.tally))
-        } else if let refusal = waiting[contentionOf: index]?.latestRefusal {
-            waiting.refuse(index, with: refusal.forQueuedRequest)
-        } else {
-            locks[index].wait = .overdue
-            waiting.setOverdue(true, for: index)
-            hurryHead(of: index, at: context)
+    /// The latest outcome for a request's resource; nil if none is known.
+    private func sharedRefusal(for index: Int, at now: Instant) -> SharedRefusal? {
+        guard let head = waiting.head(for: index), isHolder(head) else { return waiting.latestRefusal(for: index) }
+        return SharedRefusal(behind: locks[head], at: now)
+    }
+
+    /// What the head of a request's contention wants, if it waits for the lock and has time left.
+    private func waitingHead(for index: Int, at now: Instant) -> [Want] {
+        guard let head = waiting.head(for: index), locks[head].machine.isUndecided, now < locks[head].request.deadline
+        else { return [] }
+        return [locks[head].want]
+    }
+
+    /// queued → refused, or overdue if no answer is known that is true for this request
+    private mutating func endWait(of index: Int, effects: inout Effects) {
+        let shared = sharedRefusal(for: index, at: effects.now)
+        if let shared, shared.answers(locks[index], behind: waitingHead(for: index, at: effects.now)) {
+            return refuseQueued(index, with: shared, effects: &effects)
+        }
+        locks[index].wait = .overdue
+        waiting[hasOverdueWith: index] = true
+        hurryHead(of: index, at: effects.context)
+    }
+
+    /// Hurries the head of a contention while a request is overdue, because that request depends on the head's next outcome.
+    private mutating func hurryHead(of index: Int, at context: borrowing Context) {
+        guard waiting[hasOverdueWith: index], let head = waiting.head(for: index) else { return }
+        switch locks[head].wait {
+        case .capacity: locks[head].wait.shorten(to: context.now + Backlog.shortestWait(context.policy))
+        // Without a refusal, the backoff follows split votes, and must not be cut short.
+        case .backoff where waiting.latestRefusal(for: index) != nil: locks[head].wait.shorten(to: context.now)
+        default: break
         }
     }
 
-    /// overdue → refused
-    private mutating func answerOverdue(behind index: Int, at context: borrowing Context) {
-        for overdue in waiting.overdue(inContentionOf: index) { endWait(of: overdue, at: context) }
+    /// overdue → refused, or its turn. Call it with the request that has just had an outcome.
+    ///
+    /// If the head has been granted or goes on waiting, its next outcome may be far off. So no request stays overdue then: one that gets no
+    /// answer can share the lock with all that are ahead, and makes its last attempt beside them.
+    private mutating func answerOverdue(after index: Int, effects: inout Effects) {
+        guard exchange(&waiting[hasOverdueWith: index], with: false),
+            let shared = sharedRefusal(for: index, at: effects.now)
+        else { return }
+        let isLastChance = !waiting.isQueued(index) && locks[index].machine.state != .ended
+        var waiters = waitingHead(for: index, at: effects.now)
+        for other in waiting.queue(of: index) where other != index && !waiting.isCompanion(other) {
+            if effects.now < locks[other].request.deadline {
+                if !waiters.contains(locks[other].want) { waiters.append(locks[other].want) }
+            } else if shared.answers(locks[other], behind: waiters) {
+                refuseQueued(other, with: shared, effects: &effects)
+            } else if !isLastChance {
+                waiting[hasOverdueWith: index] = true
+            } else if !waiting.admitLastAttempt(of: other) {
+                refuseQueued(other, with: shared, effects: &effects)
+            }
+        }
     }
 
-    /// Shortens the time of an attempt in the backlog, if a request behind it is overdue and waits for its outcome.
-    private mutating func hurryHead(of index: Int, at context: borrowing Context) {
-        guard let head = waiting.headWithOverdue(of: index), case .capacity = locks[head].wait else { return }
-        locks[head].wait.shorten(to: context.now + Backlog.shortestWait(context.policy))
+    private mutating func refuseQueued(_ index: Int, with shared: SharedRefusal, effects: inout Effects) {
+        locks[index].refuse(shared.refusal, effects: &effects)
+        waiting.leave(index)
     }
 }
 
@@ -115,7 +154,6 @@ extension Requests {
             case .pause(let end) where effects.now < locks[index].request.deadline:
                 backOff(index, until: end, at: effects.now)
             case .tryNow, .pause: tryNow(index, effects: &effects)
-            case .refuse(let refusal): locks[index].refuse(refusal, effects: &effects)
             }
         }
     }
@@ -162,13 +200,19 @@ extension Requests {
     mutating func followUp(_ outcome: LockSession.Outcome?, of index: Int, effects: inout Effects) {
         switch outcome {
         case nil: return
-        case .granted: recordGrant(to: index, at: effects.context)
+        case .granted: recordGrant(to: index, effects: &effects)
         case .refused(let refusal):
             // A companion leaves at once, because a grant to the head would admit it again.
-            if recordRefusal(refusal, of: index, at: effects.context) { waiting.leave(index) }
+            if recordRefusal(refusal, of: index, effects: &effects) { waiting.leave(index) }
         case .retry(let refusal):
             permits.giveBack(index)
-            if recordRefusal(refusal, of: index, at: effects.context) {
+            // This comes first, because it gives a lone request the contention that keeps the refusal.
+            if refusal.reason == .heldByAnother,
+                locks[index].request.deadline > effects.now + Limits.shortestWatchedWait
+            {
+                waiting.listen(for: index, effects: &effects)
+            }
+            if recordRefusal(refusal, of: index, effects: &effects) {
                 locks[index].wait = .queued
             } else {
                 planRetry(of: index, after: refusal, effects: &effects)
@@ -176,15 +220,14 @@ extension Requests {
         }
     }
 
-    private mutating func recordGrant(to index: Int, at context: borrowing Context) {
+    private mutating func recordGrant(to index: Int, effects: inout Effects) {
         // Renewals are staggered only if there are more leases than the smallest in-flight limit can renew at once.
-        let groupSize = context.policy.inFlightLimit.lowerBound
+        let groupSize = effects.policy.inFlightLimit.lowerBound
         if locks.heldCount >= groupSize {
             Backlog.staggerFirstRenewal(of: &locks[index].machine, group: index / groupSize)
         }
-        waiting.recordGrant(index, at: context.now)
-        // An overdue request has just got its turn, or is refused. If it waited for more outcomes, its answer would have no deadline.
-        if !waiting.isQueued(index) { answerOverdue(behind: index, at: context) }
+        waiting.recordGrant(index, at: effects.now)
+        if !waiting.isQueued(index) { answerOverdue(after: index, effects: &effects) }
         // A shared holder leaves, so that the next request may ask.
         if locks[index].request.mode.hasSharedHolders { waiting.leave(index) }
     }
@@ -193,29 +236,25 @@ extension Requests {
     ///
     /// - Returns: Whether the request was a companion, and now waits in the queue.
     @discardableResult
-    private mutating func recordRefusal(_ refusal: Refusal, of index: Int, at context: borrowing Context) -> Bool {
+    private mutating func recordRefusal(_ refusal: Refusal, of index: Int, effects: inout Effects) -> Bool {
         guard !refusal.isSplit || refusal.reason != .heldByAnother else {
             waiting.recordSplit(index)
             return false
         }
-        let wasCompanion = waiting.recordRefusal(index, refusal: refusal)
-        answerOverdue(behind: index, at: context)
+        let wasCompanion = waiting.recordRefusal(index, refusal: refusal, at: effects.now)
+        answerOverdue(after: index, effects: &effects)
         return wasCompanion
     }
 
     /// votes → backoff
     private mutating func planRetry(of index: Int, after refusal: Refusal, effects: inout Effects) {
-        let isContended = refusal.reason == .heldByAnother
-        if isContended, locks[index].request.deadline > effects.now + Limits.shortestWatchedWait {
-            waiting.listen(for: index, effects: &effects)
-        }
         let next = locks[index].nextAttempt(after: refusal, effects: &effects)
         backOff(index, until: next, at: effects.now)
         let retryAt = locks[index].deadline(effects.policy)
         let waited = effects.now - locks[index].requestedAt
         effects.report(.refused(locks[index].id, refusal, retryAt: retryAt, waited: waited))
         // An attempt in an outage may fail at once. The timer begins it, so that the stack does not grow.
-        if isContended, next <= effects.now { tryNow(index, effects: &effects) }
+        if refusal.reason == .heldByAnother, next <= effects.now { tryNow(index, effects: &effects) }
     }
 
     /// A last attempt is made at the deadline, and not skipped. Only split votes lead to attempts after it.
@@ -233,7 +272,7 @@ extension Requests {
         switch locks[index].wait {
         case .queued:
             if locks[index].interruption.hasOccurred { waiting.forgetOutage(aheadOf: index) }
-            endWait(of: index, at: effects.context)
+            endWait(of: index, effects: &effects)
         case .capacity: failWithoutCapacity(index, effects: &effects)
         case .backoff: tryNow(index, effects: &effects)
         case .overdue, .votes: break
@@ -256,9 +295,7 @@ extension Requests {
             locks[index].updateInterruption(effects)
             let deadline = locks[index].request.deadline
             switch locks[index].wait {
-            case .overdue where deadline > before:
-                locks[index].wait = .queued
-                waiting.setOverdue(false, for: index)
+            case .overdue where deadline > before: locks[index].wait = .queued
             case .backoff where deadline < before: locks[index].wait.shorten(to: deadline)
             default: break
             }
@@ -267,13 +304,13 @@ extension Requests {
 
     /// Acts on a ``HolderLookup`` that has found a holder, also for the requests that are queued behind this one.
     mutating func waitForHolder(_ index: Int, refusal: Refusal, effects: inout Effects) {
-        for waiter in [index] + waiting.queued(behind: index) { locks[waiter].endInterruption(at: effects.context) }
+        for waiter in [index] + waiting.queue(of: index) { locks[waiter].endInterruption(at: effects.context) }
         let deadline = locks[index].request.deadline
         if deadline <= effects.now {
             locks[index].refuse(refusal, effects: &effects)
         } else {
             locks[index].wait.shorten(to: deadline)
         }
-        recordRefusal(refusal, of: index, at: effects.context)
+        recordRefusal(refusal, of: index, effects: &effects)
     }
 }

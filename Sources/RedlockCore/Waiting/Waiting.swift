@@ -7,8 +7,6 @@ struct Waiting: Sendable {
     enum Turn {
         case tryNow
         case pause(until: Instant)
-        /// Its wait in the queue is over, and it has left.
-        case refuse(Refusal)
     }
 
     enum Member: Sendable {
@@ -47,8 +45,6 @@ struct Waiting: Sendable {
         if case .contending(let entry, _) = member(index) { entry } else { nil }
     }
 
-    subscript(contentionOf index: Int) -> Contention? { contention(of: index).map { contentions[$0] } }
-
     /// Returns the index of a request's contention, which is made now if the request is alone.
     private mutating func makeContention(for index: Int) -> Int? {
         guard case .alone(let key) = member(index) else { return contention(of: index) }
@@ -68,7 +64,7 @@ extension Waiting {
             members.append(.none)
             wants.append(.whole)
         }
-        wants[index] = Want(locks[index].request.mode)
+        wants[index] = locks[index].want
         guard case .none = members[index] else { preconditionFailure("the request has already joined") }
         precondition(vacated.isEmpty, "the previous input was not fully processed")
         // If the digests collide, the other request is for another resource. A contention does it no harm.
@@ -102,6 +98,9 @@ extension Waiting {
         return contentions.index(of: key).flatMap { contentions[$0].head }
     }
 
+    /// The head of a request's contention, which may be the request itself; nil if it is alone.
+    func head(for index: Int) -> Int? { contention(of: index).flatMap { contentions[$0].head } }
+
     /// Whether the request is behind a head. It may be asking the nodes as a companion.
     func isQueued(_ index: Int) -> Bool {
         if case .contending(_, isQueued: true) = member(index) { true } else { false }
@@ -115,13 +114,19 @@ extension Waiting {
     private mutating func admitCompanions(_ entry: Int) {
         guard let head = contentions[entry].head else { return }
         while let next = contentions[entry].companions.candidate, wants[next] == wants[head],
-            contentions[entry].companions.haveRoom(
-                for: wants[head], isOverdue: contentions[entry].overdue.contains(next))
+            contentions[entry].companions.haveRoom(for: wants[head])
         {
             contentions[entry].companions.candidate = contentions[entry].queue.next(after: next)
-            contentions[entry].overdue.remove(next)
             if contentions[entry].companions.add(next) { turns.append((next, .tryNow)) }
         }
+    }
+
+    /// Lets an overdue request ask beside the head. Returns false if the requests that are asking would take all permits.
+    mutating func admitLastAttempt(of index: Int) -> Bool {
+        guard let entry = contention(of: index), contentions[entry].companions.canAllBeGranted(with: wants[index])
+        else { return false }
+        if contentions[entry].companions.add(index) { turns.append((index, .tryNow)) }
+        return true
     }
 
     /// Takes out a request that does not want the lock any more, has lost it, or holds it beside others.
@@ -177,46 +182,33 @@ extension Waiting {
     }
 
     /// Returns whether the request was a companion, and now waits in the queue.
-    mutating func recordRefusal(_ index: Int, refusal: Refusal) -> Bool {
+    mutating func recordRefusal(_ index: Int, refusal: Refusal, at now: Instant) -> Bool {
         guard let entry = contention(of: index) else { return false }
         contentions[entry].busySince = .distantFuture
-        contentions[entry].latestRefusal = refusal
+        contentions[entry].latestRefusal = SharedRefusal(refusal, of: wants[index], at: now)
         contentions[entry].companions.recordRefusal(refusal.reason)
         contentions[entry].companions.candidate = contentions[entry].queue.first
         return contentions[entry].companions.remove(index)
     }
 
-    /// Takes out a queued request, whose turn is this answer.
-    mutating func refuse(_ index: Int, with refusal: Refusal) {
-        turns.append((index, .refuse(refusal)))
-        leave(index)
-    }
-
-    mutating func setOverdue(_ isOverdue: Bool, for index: Int) {
-        guard let entry = contention(of: index) else { return }
-        if isOverdue { contentions[entry].overdue.insert(index) } else { contentions[entry].overdue.remove(index) }
+    func latestRefusal(for index: Int) -> SharedRefusal? {
+        contention(of: index).flatMap { contentions[$0].latestRefusal }
     }
 
     /// Forgets that the head of a request's contention found the nodes unavailable, so that its next attempt gives the answer.
     mutating func forgetOutage(aheadOf index: Int) {
-        guard let entry = contention(of: index), contentions[entry].latestRefusal?.reason != .heldByAnother else {
-            return
-        }
+        guard let entry = contention(of: index), contentions[entry].latestRefusal?.isOutage == true else { return }
         contentions[entry].latestRefusal = nil
     }
 
-    /// In the order of the queue.
-    func overdue(inContentionOf index: Int) -> [Int] {
-        guard let entry = contention(of: index), !contentions[entry].overdue.isEmpty else { return [] }
-        return contentions[entry].queue.all.filter(contentions[entry].overdue.contains)
+    /// See ``Contention/hasOverdue``.
+    subscript(hasOverdueWith index: Int) -> Bool {
+        get { contention(of: index).map { contentions[$0].hasOverdue } ?? false }
+        set { if let entry = contention(of: index) { contentions[entry].hasOverdue = newValue } }
     }
 
-    func queued(behind head: Int) -> [Int] { contention(of: head).map { Array(contentions[$0].queue.all) } ?? [] }
-
-    /// The head of a request's contention, if a request behind it has no time left and waits for its outcome.
-    func headWithOverdue(of index: Int) -> Int? {
-        contention(of: index).flatMap { contentions[$0].overdue.isEmpty ? nil : contentions[$0].head }
-    }
+    /// The queue of a request's contention, oldest first.
+    func queue(of index: Int) -> [Int] { contention(of: index).map { Array(contentions[$0].queue.all) } ?? [] }
 }
 
 // MARK: - Subscriptions

@@ -46,7 +46,6 @@ struct MemoryTests {
         for index in indices {
             deque.append(index)
             contention.enqueue(index)
-            contention.overdue.insert(index)
         }
         for _ in indices { contention.dequeue(deque.removeFirst()) }
         // An array takes all of the block that malloc gives it, which may be a little larger than requested.
