@@ -72,6 +72,9 @@ extension Redlock {
 
         /// The delay before retrying when too few nodes responded. Default 100 ms; 1 ms to 1 minute. Up to 100 ms of
         /// jitter is added.
+        ///
+        /// A waiting caller also polls at this interval if it expects no notification: another library holds the lock,
+        /// or this client cannot subscribe.
         public var retryDelay = Duration(Settings.standard.retryDelay)
 
         /// The longest random time that is added to ``retryDelay``. Default 100 ms; 0 to 1 minute.
@@ -80,10 +83,8 @@ extension Redlock {
         /// The polling interval of a waiting caller that receives no notification. Default 1 s; 1 ms to 1 hour. Up to
         /// 50% of jitter is added.
         ///
-        /// Polling detects releases that this client is not notified of: other Redlock libraries publish no messages, a
-        /// message can be lost with a connection, and a user may not be allowed to subscribe. Each poll costs one
-        /// command per node and awaited resource. A dead waiter keeps its place in the queue for twice this interval
-        /// plus 0.5 s.
+        /// This covers a notification that is lost. Each poll costs one command per node and awaited resource. A dead
+        /// waiter keeps its place in the queue for twice this interval plus 0.5 s.
         ///
         /// If the nodes have no wait queues, tasks of one process pass a lock among themselves for this long, and then
         /// pause for a ``retryDelay`` so that other processes can acquire it.

@@ -103,8 +103,8 @@ extension Redlock {
             /// This process makes requests faster than the nodes can answer: a request was refused, or a lease was
             /// lost, while its command was waiting to be sent. Reported once until the backlog is empty.
             public static let overloaded = Kind(rawValue: "overloaded")
-            /// The node's user may not publish or subscribe to the channels `redlock:*`. So this node does not wake
-            /// waiting callers on release. Reported once for each node.
+            /// The node refused a subscription, usually because its user may not use the channels `redlock:*`. Waiting
+            /// callers poll instead, and are not served in order. Reported once for each node.
             public static let notificationsDenied = Kind(rawValue: "notificationsDenied")
             /// An internal error: the library's timer fires repeatedly without making progress. ``Event/reason`` names
             /// the component. Locking continues, but timers are up to 10 ms late from then on. Please report this bug.

@@ -67,8 +67,7 @@ package enum Limits {
     /// Requests that an engine serves at the same time: waiting, held or being released.
     package static let locks = 1 << 24
 
-    /// Resources that one process subscribes to. Requests for further resources are not notified of releases, and retry by
-    /// the clock.
+    /// Resources that one process subscribes to. Requests for further resources poll, and stay out of the wait queues.
     package static let watchedResources = 65_536
 
     /// The longest wait of a caller that is not worth a subscription.
@@ -79,6 +78,9 @@ package enum Limits {
 
     /// How long subscription connections are kept after the last subscription.
     package static let listenerLinger = Nanoseconds.seconds(30)
+
+    /// How long a node that has refused a subscription is sent no other.
+    static let deniedSubscriptionPause = Nanoseconds.seconds(30)
 
     package static let longestTTL = Nanoseconds.seconds(86_400)
 

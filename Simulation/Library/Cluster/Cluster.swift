@@ -204,14 +204,14 @@ extension Cluster {
     private func subscribe(
         _ index: Int, to resource: Int, isWanted: Bool, network: inout Network, timeline: inout Timeline
     ) {
-        if isWanted {
+        let answer: Push = !isWanted ? .unsubscribed : options.deniesSubscriptions ? .refused("NOPERM") : .subscribed
+        if answer == .subscribed {
             network.connections[index].subscriptions.insert(resource)
         } else {
             network.connections[index].subscriptions.remove(resource)
         }
         guard !network.connections[index].isClosedByClient else { return }
-        network.send(
-            .push(isWanted ? .subscribed : .unsubscribed), over: index, timeline: &timeline)
+        network.send(.push(answer), over: index, timeline: &timeline)
     }
 
     // MARK: Resets

@@ -10,6 +10,7 @@ extension RunSetting {
         RunSetting("aligned-syncs", for: \.alignsSyncs, as: .onOff),
         RunSetting("log-time", for: \.logTime, as: .time()),
         RunSetting("shows-replicas", for: \.showsReplicas, as: .onOff),
+        RunSetting("denies-subscriptions", for: \.deniesSubscriptions, as: .onOff),
         RunSetting("lying-queues", for: \.lyingQueues, as: .number(in: 0...15)),
         RunSetting("jitter", for: \.jitter, as: .time()).refining("latency"),
         RunSetting("two-sites", for: \.twoSites, as: .onOff),

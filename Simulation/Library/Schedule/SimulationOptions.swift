@@ -73,6 +73,8 @@ package struct SimulationOptions: Hashable, Sendable {
     package var jobClients = 0
     /// Whether Redis nodes show that their replica follows them, so that clients rarely dial for a confirmation.
     package var showsReplicas = false
+    /// Whether the nodes refuse every subscription, as they do for a user without access to channels.
+    package var deniesSubscriptions = false
     /// How long the processes of all clients but the first live, unless they have a request; zero for the whole run.
     package var processLifetime: Int64 = 0
     /// The settings of each client. A client without an entry uses the run's.

@@ -139,7 +139,9 @@ extension Driver {
             event?.reason = Refusal.overload
         case .notificationsDenied(let node, let reason):
             event = about(.notificationsDenied, node: node)
-            event?.reason = reason
+            let cure = reason.hasPrefix("NOPERM") ? "; grant this user +subscribe +publish &\(Channel.prefix)*" : ""
+            event?.reason =
+                "cannot subscribe to releases (\(reason)), so waiters poll and are not served in order\(cure)"
         }
         return event
     }

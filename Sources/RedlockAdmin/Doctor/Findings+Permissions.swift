@@ -36,24 +36,26 @@ extension NodeFindings {
 
     /// The finding for permissions that the user has only for other keys or channels.
     private static func otherNames(_ restricted: [Permission], expected: Expectations) -> Finding {
-        let isOfKeys = restricted.contains { $0.need == .vote }
-        let names = isOfKeys ? "the key '\(expected.key)'" : "the channel '\(Channel.prefix)\(expected.key)'"
+        guard restricted.contains(where: { $0.need == .vote }) else {
+            let change =
+                expected.knowsPrefix
+                ? "Grant access to the channels: `&redlock:PREFIX*`."
+                : "Grant access to the channels: `&redlock:*`. If your clients have a key prefix, pass it with --key-prefix."
+            return Finding(
+                .warning, code: .otherNames,
+                seen: "this user is not allowed to use the channel '\(Channel.prefix)\(expected.key)'",
+                risk: Permission.unorderedWaiters, change: change)
+        }
+        let seen = "this user is not allowed to use the key '\(expected.key)'"
         guard expected.knowsPrefix else {
             return Finding(
-                .unknown, code: .otherNames,
-                seen: "this user is not allowed to use \(names), a test name chosen by the doctor",
+                .unknown, code: .otherNames, seen: "\(seen), a test name chosen by the doctor",
                 risk: "Access to your own lock names was not checked.",
                 change: "Specify the prefix of your lock names: --key-prefix lock:")
         }
-        return isOfKeys
-            ? Finding(
-                .problem, code: .otherNames, seen: "this user is not allowed to use \(names)",
-                risk: "Its vote does not count for locks with this prefix.",
-                change: "Grant access to the keys (`~PREFIX*`) and channels (`&redlock:PREFIX*`).", costsVote: true)
-            : Finding(
-                .warning, code: .otherNames, seen: "this user is not allowed to use \(names)",
-                risk: "A release does not wake waiting clients: they retry about once a second.",
-                change: "Grant access to the channels: `&redlock:PREFIX*`.")
+        return Finding(
+            .problem, code: .otherNames, seen: seen, risk: "Its vote does not count for locks with this prefix.",
+            change: "Grant access to the keys (`~PREFIX*`) and channels (`&redlock:PREFIX*`).", costsVote: true)
     }
 
     private static func uses(of permissions: [Permission]) -> String {

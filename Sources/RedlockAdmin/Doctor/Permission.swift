@@ -67,12 +67,14 @@ package struct Permission: Hashable, Sendable {
             loss: "Clients get locks in arbitrary order and can starve. Shared locks and semaphores fail.",
             trial: ["ZCARD", key]),
         Permission(
-            "+publish", need: .feature, use: "notify a waiter", loss: byTheClock, trial: ["PUBLISH", channel, "0"]),
+            "+publish", need: .feature, use: "notify a waiter", loss: unorderedWaiters,
+            trial: ["PUBLISH", channel, "0"]),
         // Subscribing must come last: between the next two commands, the server refuses other commands.
         Permission(
-            "+subscribe", need: .feature, use: "subscribe to releases", loss: byTheClock, trial: ["SUBSCRIBE", channel]),
+            "+subscribe", need: .feature, use: "subscribe to releases", loss: unorderedWaiters,
+            trial: ["SUBSCRIBE", channel]),
         Permission(
-            "+unsubscribe", need: .feature, use: "unsubscribe from releases", loss: byTheClock,
+            "+unsubscribe", need: .feature, use: "unsubscribe from releases", loss: unorderedWaiters,
             trial: ["UNSUBSCRIBE", channel]),
     ]
 
@@ -82,8 +84,8 @@ package struct Permission: Hashable, Sendable {
         "Each denied command counts as a failed vote."
     private static let oneByOne =
         "Batch scripts read keys one at a time, which is slower, and each script adds an entry to ACL LOG."
-    private static let byTheClock =
-        "A release does not wake waiting clients: they retry about once a second."
+    static let unorderedWaiters =
+        "A release does not wake waiting clients. They poll, and get the lock in no particular order, so one of them can starve."
 
     private init(_ rule: String, need: Need, use: String, loss: String, trial: [String]) {
         self.rule = rule

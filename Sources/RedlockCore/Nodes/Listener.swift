@@ -3,7 +3,7 @@
 ///     idle → connecting → ready → backing off → connecting → …
 ///
 /// It is idle again when no request has waited for a while, or the node's connection for commands ends. It only makes attempts earlier.
-/// Nothing waits for it, and its loss only costs time. So it has one dial at a time, even if that is late.
+/// Nothing waits for it, and without it waiters poll. So it has one dial at a time, even if that is late.
 struct Listener: Sendable {
     private enum State {
         case idle
@@ -17,8 +17,10 @@ struct Listener: Sendable {
     private var dialer: Dialer
     /// Contentions whose subscription is not answered yet, oldest first.
     private var unanswered = Deque<ContentionID>()
-    /// The node refused a subscription on this connection, so no more are sent.
-    private var isDenied = false
+    /// When to subscribe again after the node has refused a subscription on this connection; nil if it has not.
+    private var deniedUntil: Instant?
+    /// Whether a subscription was refused, or a connection has broken or come late, since the node last confirmed a subscription.
+    private(set) var isFailing = false
 
     init(node: Int) {
         self.node = node
@@ -28,9 +30,31 @@ struct Listener: Sendable {
     var isIdle: Bool { if case .idle = state { true } else { false } }
     var isReady: Bool { if case .ready = state { true } else { false } }
 
-    /// When the dial is given up, or the backoff ends.
+    /// When the listener next needs ``handleTimer(_:)``.
     func deadline(_ policy: Policy) -> Instant {
-        if case .backingOff = state { dialer.retryAt } else { dialer.expiry(policy) }
+        switch state {
+        case .idle: .distantFuture
+        case .connecting: dialer.lateAt ?? dialer.expiry(policy)
+        case .ready: deniedUntil ?? .distantFuture
+        case .backingOff: dialer.retryAt
+        }
+    }
+
+    /// Leaves the listener idle if it is time for another dial.
+    mutating func handleTimer(_ batch: inout Batch) {
+        if isReady {
+            // The permission may have been granted meanwhile.
+            deniedUntil = nil
+            batch.post(.listening, of: node)
+        } else if dialer.markLate(at: batch.now) != nil {
+            recordFailure(&batch)
+        } else {
+            stop(&batch)
+        }
+    }
+
+    private mutating func recordFailure(_ batch: inout Batch) {
+        if !exchange(&isFailing, with: true) { batch.post(.listenerFailed, of: node) }
     }
 
     mutating func dial(_ batch: inout Batch) {
@@ -47,7 +71,7 @@ struct Listener: Sendable {
 
     /// Subscribes to the channels of a resource. False if there is no connection, or the node denies subscriptions.
     mutating func subscribe(to key: ResourceKey, for id: ContentionID, into batch: inout Batch) -> Bool {
-        guard isReady, !isDenied else { return false }
+        guard isReady, deniedUntil == nil else { return false }
         let names = key.names
         for (position, name) in names.enumerated() {
             // Of several names, the last to be confirmed counts.
@@ -62,10 +86,13 @@ struct Listener: Sendable {
         guard case .ready(id, _) = state else { return nil }
         switch push {
         case .message(let message, let key): batch.post(.received(message, ResourceKey(bytes: key)), of: node)
-        case .subscribed: batch.post(.subscription(unanswered.popFirst(), isConfirmed: true), of: node)
+        case .subscribed:
+            if deniedUntil == nil { isFailing = false }
+            batch.post(.subscription(unanswered.popFirst(), isConfirmed: true), of: node)
         case .unsubscribed: break
         case .refused(let reason):
-            isDenied = true
+            deniedUntil = batch.now + Limits.deniedSubscriptionPause
+            recordFailure(&batch)
             batch.post(.subscription(unanswered.popFirst(), isConfirmed: false), of: node)
             return reason
         }
@@ -82,6 +109,7 @@ struct Listener: Sendable {
             return
         }
         state = .backingOff
+        recordFailure(&batch)
     }
 
     mutating func stop(_ batch: inout Batch) {
@@ -96,6 +124,6 @@ struct Listener: Sendable {
     private mutating func endSubscriptions(_ batch: inout Batch) {
         batch.post(.subscriptionsLost, of: node)
         unanswered = Deque()
-        isDenied = false
+        deniedUntil = nil
     }
 }

@@ -15,6 +15,8 @@ struct Nodes: Sendable {
         case listening
         /// All subscriptions on it have ended.
         case subscriptionsLost
+        /// Notifications from it cannot be relied on from now on; see ``Listener/isFailing``.
+        case listenerFailed
         case subscription(ContentionID?, isConfirmed: Bool)
         case received(Channel.Message, ResourceKey)
     }
@@ -270,6 +272,11 @@ extension Nodes {
 extension Nodes {
     func isListening(_ node: Int) -> Bool { nodes[node].listener.isReady }
 
+    /// Whether a release is expected to wake this process. A holder has a quorum of nodes, and one notification is enough.
+    func deliverNotifications(_ policy: Policy) -> Bool {
+        !policy.quorum.isMetInOneList(by: all.filter { nodes[$0].listener.isFailing })
+    }
+
     /// Subscribes to the channels of a resource; false if that is not possible now. If the node has no connection for it, one
     /// is dialled, and ``Event/listening`` follows.
     mutating func subscribe(to key: ResourceKey, on node: Int, for id: ContentionID, into batch: inout Batch) -> Bool {
@@ -314,7 +321,7 @@ extension Nodes {
     mutating func handleSubscriptionsTimer(_ batch: inout Batch) {
         if listenersCloseAt <= batch.now { stopListening(&batch) }
         for node in all where nodes[node].listener.deadline(batch.policy) <= batch.now {
-            nodes[node].listener.stop(&batch)
+            nodes[node].listener.handleTimer(&batch)
             listen(node, into: &batch)
         }
     }

@@ -221,10 +221,13 @@ extension LockSession {
     }
 
     /// Returns when to ask again.
-    mutating func nextAttempt(after refusal: Refusal, effects: inout Effects) -> Instant {
-        if updateQueuePosition(after: refusal, effects: &effects) { return effects.now }
+    ///
+    /// - Parameter polls: Whether the request expects no notification, and wants no place in the wait queues.
+    mutating func nextAttempt(after refusal: Refusal, polls: Bool, effects: inout Effects) -> Instant {
+        if !polls, updateQueuePosition(after: refusal, effects: &effects) { return effects.now }
         return refusals.planNextAttempt(
-            after: machine.attempt, refusal: refusal, interruptedUntil: interruption.end, at: &effects.context)
+            after: machine.attempt, refusal: refusal, polls: polls, interruptedUntil: interruption.end,
+            at: &effects.context)
     }
 
     /// Returns whether the request has to ask again at once, to get its entries in the queues.

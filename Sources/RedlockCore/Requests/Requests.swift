@@ -138,6 +138,7 @@ extension Requests {
             }
         case .listening: waiting.subscribeAll(on: node, effects: &effects)
         case .subscriptionsLost: waiting.forgetSubscriptions(on: node)
+        case .listenerFailed: beginPolling(effects: &effects)
         case .subscription(let id?, isConfirmed: false): waiting.forgetSubscription(of: id, on: node)
         case .subscription(let id, _):
             // A notification before the subscription was not received.

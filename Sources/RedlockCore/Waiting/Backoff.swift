@@ -2,7 +2,7 @@
 //
 // The rule: *behind a holder, it waits for a notification, for the keys to expire, or for the fallback delay. After split votes or an
 // outage, it waits for a random time.* A notification only makes the next attempt earlier, so none has to arrive. Another library
-// sends none, so its key is polled at the retry delay.
+// sends none, so its key is polled at the retry delay. So is any key, if this process cannot receive notifications.
 
 extension Rules {
     /// The pause after an outage. It is random, so that contenders do not come back in step.

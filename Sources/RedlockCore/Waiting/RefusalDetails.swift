@@ -71,7 +71,7 @@ extension RefusalDetails {
 
     /// Returns when to ask again, by the rule in Backoff.swift.
     mutating func planNextAttempt(
-        after attempt: Attempt, refusal: Refusal, interruptedUntil: Instant, at context: inout Context
+        after attempt: Attempt, refusal: Refusal, polls: Bool, interruptedUntil: Instant, at context: inout Context
     ) -> Instant {
         let now = context.now
         let random = context.random()
@@ -93,7 +93,7 @@ extension RefusalDetails {
         guard notified.intersection(blocking).isEmpty else { return now }
         awaited = blocking
         let delay =
-            refusal.isForeign
+            polls || refusal.isForeign
             ? context.policy.retryDelay(random: random) : Rules.fallbackDelay(fallback, random: random)
         return min(obstacles.firstExpiry, now + delay)
     }

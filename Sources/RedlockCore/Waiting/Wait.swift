@@ -180,8 +180,8 @@ extension Requests {
             locks[index].machine.attempt.number > 0 || locks[index].request.mode != .exclusive
             || locks[index].queue != nil || waiting.isListening(for: index)
         if isContended {
-            locks[index].prepareContendedAttempt(
-                waits: !waiting.isCompanion(index), permits: &permits, effects: &effects)
+            let joinsQueues = !waiting.isCompanion(index) && !mustPoll(index, effects: effects)
+            locks[index].prepareContendedAttempt(waits: joinsQueues, permits: &permits, effects: &effects)
         }
         let unfenced: Verb.Acquisition = isContended ? .contended : .plain
         let acquisition: Verb.Acquisition = token.map { .fenced(proposedToken: $0) } ?? unfenced
@@ -248,13 +248,21 @@ extension Requests {
 
     /// votes → backoff
     private mutating func planRetry(of index: Int, after refusal: Refusal, effects: inout Effects) {
-        let next = locks[index].nextAttempt(after: refusal, effects: &effects)
+        let polls = mustPoll(index, effects: effects)
+        let next = locks[index].nextAttempt(after: refusal, polls: polls, effects: &effects)
         backOff(index, until: next, at: effects.now)
         let retryAt = locks[index].deadline(effects.policy)
         let waited = effects.now - locks[index].requestedAt
         effects.report(.refused(locks[index].id, refusal, retryAt: retryAt, waited: waited))
         // An attempt in an outage may fail at once. The timer begins it, so that the stack does not grow.
         if refusal.reason == .heldByAnother, next <= effects.now { tryNow(index, effects: &effects) }
+    }
+
+    /// Whether a request stays out of the nodes' wait queues and polls, because no notification would wake it. The nodes would otherwise
+    /// keep a free lock for it until its fallback delay ends.
+    private func mustPoll(_ index: Int, effects: borrowing Effects) -> Bool {
+        effects.policy.hasQueues
+            && !(waiting.canListen(for: index) && effects.nodes.deliverNotifications(effects.policy))
     }
 
     /// A last attempt is made at the deadline, and not skipped. Only split votes lead to attempts after it.
@@ -286,6 +294,14 @@ extension Requests {
         }
         tryNow(index, effects: &effects)
         takeTurns(effects: &effects)
+    }
+
+    /// Shortens the backoff of the waiters that have to poll from now on. Their next attempt takes them out of the nodes' wait queues.
+    mutating func beginPolling(effects: inout Effects) {
+        for head in waiting.listeningHeads where mustPoll(head, effects: effects) {
+            guard case .backoff = locks[head].wait else { continue }
+            locks[head].wait.shorten(to: effects.now + effects.policy.retryDelay(random: effects.context.random()))
+        }
     }
 
     /// Moves the deadlines of requests by their ``Interruption``. Call it when the availability of a node has changed.

@@ -218,9 +218,14 @@ extension Waiting {
         contention(of: index).map { contentions[$0].subscribed != nil } ?? false
     }
 
+    /// Whether the process listens to a request's resource, or is below its limit and can begin to.
+    func canListen(for index: Int) -> Bool {
+        contentions.listeningCount < Limits.watchedResources || isListening(for: index)
+    }
+
     /// Subscribes to the channels of a request's resource, until the resource has not been wanted for a while.
     mutating func listen(for index: Int, effects: inout Effects) {
-        guard !isListening(for: index), contentions.listeningCount < Limits.watchedResources,
+        guard !isListening(for: index), canListen(for: index),
             !effects.batch.isShuttingDown,
             let entry = makeContention(for: index)
         else { return }
@@ -229,7 +234,9 @@ extension Waiting {
     }
 
     mutating func subscribeAll(on node: Int, effects: inout Effects) {
-        for index in contentions.listening { subscribe(index, on: node, effects: &effects) }
+        for index in contentions.listening where contentions[index].subscribed?.contains(node) == false {
+            subscribe(index, on: node, effects: &effects)
+        }
     }
 
     private mutating func subscribe(_ index: Int, on node: Int, effects: inout Effects) {
@@ -247,6 +254,8 @@ extension Waiting {
     mutating func forgetSubscription(of id: ContentionID, on node: Int) {
         if let index = contentions.index(of: id) { contentions[index].subscribed?.remove(node) }
     }
+
+    var listeningHeads: [Int] { contentions.listening.compactMap { contentions[$0].head } }
 
     /// The heads that a message about this name concerns.
     func heads(listeningTo name: ResourceKey) -> [Int] {

@@ -80,12 +80,17 @@ extension Script {
             if not head then
                 return reservedFor and redis.call('DEL', key)
             end
-            if not value then
-                redis.call('SET', key, '\(StoredValue.reservedPrefix)' .. head.order, 'PX', math.max(head.left, 1))
-            end
             local isNews = not value and reservedFor ~= head.order or mayShare and isKind(value, head.want)
             if isNews and head.order ~= request.order then
-                redis.pcall('PUBLISH', '\(Channel.prefix)' .. key .. ' ' .. head.channel, head.order)
+                local reply = redis.pcall('PUBLISH', '\(Channel.prefix)' .. key .. ' ' .. head.channel, head.order)
+                -- This user cannot wake waiters, so they would keep the lock idle. They join again with their next attempt.
+                if type(reply) == 'table' then
+                    onQueue('DEL', queue)
+                    return reservedFor and redis.call('DEL', key)
+                end
+            end
+            if not value then
+                redis.call('SET', key, '\(StoredValue.reservedPrefix)' .. head.order, 'PX', math.max(head.left, 1))
             end
         end
 

@@ -55,6 +55,10 @@ struct FullSizeTests {
                     while !script.unanswered(0).isEmpty { script.refuseAll() }
                 }
                 #expect(script.engine.requests.waiting.counts.listening == min(count, Limits.watchedResources))
+                let queued = script.sent(0).count { $0.isAcquire && $0.entry?.milliseconds ?? 0 > 0 }
+                #expect(
+                    queued == min(count, Limits.watchedResources),
+                    "the waiter beyond the limit takes no place in a queue")
                 script.disconnect(0)
                 script.advance(by: .seconds(20))
                 #expect(script.refusals(because: .unavailable) == count)

@@ -286,6 +286,9 @@ extension Script {
 
     func push(_ node: Int, _ push: Push) {
         guard let listener = nodes[node].listener else { return complain("node \(node) has no listener") }
+        if case .refused = push, let oldest = nodes[node].subscriptions.firstIndex(where: { !$0.isConfirmed }) {
+            nodes[node].subscriptions.remove(at: oldest)
+        }
         handle(.pushed(node: node, listener, push))
     }
 

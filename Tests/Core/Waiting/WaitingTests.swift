@@ -370,27 +370,6 @@ struct WaitingTests {
         }
     }
 
-    @Test("A denied subscription is reported once, and the waiter retries by time")
-    func deniedSubscription() {
-        play(nodes: 1) {
-            $0.fallbackDelay = .milliseconds(60)
-        } script: { script in
-            script.acquire(wait: .seconds(60))
-            for _ in 1...3 { script.refuseAll() }
-            script.listening(0, confirming: false)
-            script.push(0, .refused("NOPERM"))
-            script.advance(by: .milliseconds(100))
-            #expect(attempts(script) == 3)
-            script.acquire("other", wait: .seconds(60))
-            while let command = script.unanswered(0).first {
-                if command.isRelease { script.reply(0, .released) } else { script.refuse(0) }
-            }
-            let denials = script.reports.count { if case .notificationsDenied(0, _) = $0 { true } else { false } }
-            #expect(denials == 1)
-            #expect(!script.subscriptions(0).contains("other"))
-        }
-    }
-
     @Test("The source of the script is not sent for an attempt that has ended")
     func unknownScript() {
         waiting(nodes: 3) { script, _ in

@@ -1,4 +1,5 @@
 import Redlock
+import RedlockCore
 import RedlockHost
 import RedlockPlatform
 import RedlockServers
@@ -268,28 +269,42 @@ struct WaitingTests {
         await redlock.shutdown()
     }
 
-    @Test("A user without pub/sub permissions gets locks by polling, and each node's denial is reported once")
+    @Test("A user without channels gets locks by polling, takes no place in a queue, and is told the cure once")
     func denied() async throws {
         let cluster = try await startCluster(nodes: 3)
-        for node in cluster.nodes {
-            node.command(
-                "ACL", "SETUSER", "limited", "on", ">secret", "~*", "resetchannels", "+@all", "-publish", "-subscribe")
-        }
+        cluster.onAll("ACL", "SETUSER", "limited", "on", ">secret", "~*", "resetchannels", "+@all")
         let urls = cluster.urls.map { $0.replacing("redis://", with: "redis://limited:secret@") }
-        let (holder, _) = try Redlock.observed(urls)
-        let (redlock, events) = try Redlock.observed(urls) { $0.fallbackDelay = .milliseconds(50) }
-        for _ in 1...2 {
-            let held = try await holder.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(60))
-            let task = Task { try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: Self.wait) }
-            await events.wait { $0.kind == .notificationsDenied && $0.reason?.contains("NOPERM") == true }
-            await held.release()
-            await (try task.value).release()
+        let (holder, _) = try Redlock.observed(cluster.urls)
+        let (redlock, events) = try Redlock.observed(urls) { $0.fallbackDelay = .seconds(600) }
+        let held = try await holder.acquire("r", ttl: .seconds(600), waitingUpTo: .seconds(60))
+        let task = Task { try await redlock.acquire("r", ttl: Self.ttl, waitingUpTo: .seconds(600)) }
+        await events.wait { $0.kind == .notificationsDenied && $0.reason?.hasSuffix(Self.cure) == true }
+        try await eventually("the queues are empty") {
+            cluster.nodes.allSatisfy { $0.command("EXISTS", "r{r}:redlock-queue") == .integer(0) }
         }
+        await held.release()
+        await (try task.value).release()
         await holder.shutdown()
         await redlock.shutdown()
-        #expect(!cluster.hasKey("resource"))
         let denied = events.events.filter { $0.kind == .notificationsDenied }.compactMap(\.node)
-        #expect(!denied.isEmpty && denied.count == Set(denied).count)
+        #expect(denied.count == Set(denied).count)
+    }
+
+    private static let cure = "+subscribe +publish &redlock:*"
+
+    @Test("A release reserves the lock for a waiter only if it may wake that waiter", arguments: [false, true])
+    func releaseWithoutChannels(isCured: Bool) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let node = cluster.nodes[0]
+        let rules = "ACL SETUSER limited on >secret ~* resetchannels +@all -@pubsub \(isCured ? Self.cure : "")"
+        node.command(rules.split(separator: " ").map(String.init))
+        let holder = try Redlock.forTest(cluster.urls.map { $0.replacing("redis://", with: "redis://limited:secret@") })
+        let held = try await holder.acquire("r", ttl: Self.ttl, waitingUpTo: .seconds(60))
+        let order = WaitQueue.Order(arrival: .seconds(1))
+        node.command("ZADD", "r{r}:redlock-queue", "0", "\(order) \((time(nil) + 600) * 1_000) 900000 0 x waiter")
+        await held.release()
+        await holder.shutdown()
+        #expect(node.command("EXISTS", "r", "r{r}:redlock-queue") == .integer(isCured ? 2 : 0))
     }
 
     @Test("Another library's key without an expiry is a held lock")

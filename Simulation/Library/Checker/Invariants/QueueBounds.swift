@@ -9,6 +9,7 @@ extension FaultSchedule {
         let fastest = (options.nodeRates + options.clientRates).reduce(0, max)
         return faults.isEmpty && options.rollout == nil && options.views.isEmpty && options.stores.isEmpty
             && options.processLifetime == 0 && options.foreignClients == 0 && options.lyingQueues == 0
+            && !options.deniesSubscriptions
             && options.clientSettings.isEmpty && fastest - slowestClient <= 2 * options.allowedRate
             && options.roundTrip < options.nodeTimeout
     }

@@ -1,0 +1,121 @@
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockCore
+
+@Suite("A waiter that cannot be woken", .throttled(.computation))
+struct PollingTests {
+    enum Cause: CaseIterable {
+        case denied, broken, notAccepted, notAnswered
+    }
+
+    /// Lets time pass while the lock is held. Returns the attempts that node 0 gets meanwhile.
+    @discardableResult
+    private func attempts(during duration: Nanoseconds, _ script: Script) -> [Command] {
+        let before = script.sent(0).count
+        let end = script.now + duration
+        while script.now < end {
+            script.advance(to: min(script.nextDeadline, end))
+            while !script.unanswered(0).isEmpty { script.refuseAll() }
+        }
+        return script.sent(0)[before...].filter(\.isAcquire)
+    }
+
+    private func beginWaiting(_ script: Script) {
+        script.acquire(wait: .seconds(600))
+        for _ in 1...3 { script.refuseAll() }
+    }
+
+    private func deny(_ node: Int, _ script: Script) {
+        script.listening(node, confirming: false)
+        script.push(node, .refused("NOPERM"))
+    }
+
+    private func isPolling(_ attempts: [Command]) -> Bool {
+        (5...10).contains(attempts.count) && attempts.allSatisfy { $0.entry?.leavesQueue == true }
+    }
+
+    @Test("The waiter leaves the node's queue, and polls at the retry delay", arguments: Cause.allCases)
+    func polls(cause: Cause) {
+        play(nodes: 1) { script in
+            beginWaiting(script)
+            #expect(script.lastAcquire?.entry?.leavesQueue == false)
+            switch cause {
+            case .denied: deny(0, script)
+            case .broken:
+                script.listening(0)
+                for _ in 1...2 { script.refuseAll() }
+                script.dropSubscriber(0)
+            case .notAccepted: script.dropSubscriber(0)
+            case .notAnswered: attempts(during: script.policy.connectTimeout, script)
+            }
+            #expect(isPolling(attempts(during: .seconds(1), script)))
+        }
+    }
+
+    @Test("The waiter takes its old place again once a subscription is confirmed")
+    func returns() {
+        play(nodes: 1) { script in
+            beginWaiting(script)
+            let order = script.lastAcquire?.entry?.order
+            script.dropSubscriber(0)
+            attempts(during: .seconds(1), script)
+            script.listening(0)
+            #expect(script.lastAcquire?.entry?.leavesQueue == false && script.lastAcquire?.entry?.order == order)
+            for _ in 1...2 { script.refuseAll() }
+            #expect(attempts(during: .milliseconds(999), script).isEmpty)
+        }
+    }
+
+    @Test("The waiter stays in the queues while every quorum has a node that notifies it", arguments: [2, 3])
+    func someNodes(denying: Int) {
+        play(nodes: 5) { script in
+            beginWaiting(script)
+            for node in 0..<denying { deny(node, script) }
+            #expect(isPolling(attempts(during: .seconds(1), script)) == (denying == 3))
+        }
+    }
+
+    @Test("Without wait queues nothing is reserved, so the waiter keeps its fallback delay")
+    func withoutQueues() {
+        play(nodes: 1, stores: [.postgreSQL]) { script in
+            beginWaiting(script)
+            deny(0, script)
+            #expect(attempts(during: .milliseconds(999), script).isEmpty)
+        }
+    }
+
+    @Test("A node that denies subscriptions is reported once, and asked again every 30 s on the same connection")
+    func askedAgain() {
+        play(nodes: 1) { script in
+            beginWaiting(script)
+            deny(0, script)
+            let listener = script.listener(0)
+            script.acquire("other", wait: .seconds(600))
+            for isGranted in [false, true] {
+                attempts(during: .seconds(30) - Nanoseconds(1), script)
+                #expect(script.subscriptions(0).isEmpty)
+                attempts(during: Nanoseconds(1), script)
+                #expect(script.subscriptions(0) == ["resource", "other"] && script.listener(0) == listener)
+                if !isGranted { for _ in 1...2 { script.push(0, .refused("NOPERM")) } }
+            }
+            script.confirm(0)
+            #expect(script.lastAcquire?.entry?.leavesQueue == false)
+            #expect(script.reports.count { if case .notificationsDenied = $0 { true } else { false } } == 1)
+        }
+    }
+
+    @Test("One denied name is enough, and a later subscription on that connection is not sent twice")
+    func oneNameDenied() {
+        play(nodes: 1) { script in
+            beginWaiting(script)
+            script.acquire("other", wait: .seconds(600))
+            for _ in 1...3 { script.refuseAll() }
+            deny(0, script)
+            script.confirm(0)
+            #expect(attempts(during: .seconds(1), script).allSatisfy { $0.entry?.leavesQueue == true })
+            attempts(during: .seconds(30), script)
+            #expect(script.subscriptions(0).sorted() == ["other", "resource"])
+        }
+    }
+}
