@@ -6,8 +6,8 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-void cprocess_adopt_orphans(void) {
-    prctl(PR_SET_CHILD_SUBREAPER, 1);
+bool cprocess_adopt_orphans(void) {
+    return prctl(PR_SET_CHILD_SUBREAPER, 1) == 0;
 }
 
 // When one end of a pipe is closed, the kernel signals the owner of the other end. It closes both when this process
@@ -29,7 +29,9 @@ void cprocess_untether(struct cprocess_tether tether) {
     for (int end = 0; end < 2; end++) close(tether.ends[end]);
 }
 #else
-void cprocess_adopt_orphans(void) {}
+bool cprocess_adopt_orphans(void) {
+    return false;
+}
 
 struct cprocess_tether cprocess_tether(pid_t group) {
     (void)group;

@@ -48,7 +48,8 @@ static int become(const struct cprocess_start *how, pid_t parent) {
     if (how->own_session ? setsid() < 0 : setpgid(0, 0) < 0) return errno;
 #ifdef __linux__
     if (how->death_signal != 0) {
-        if (prctl(PR_SET_PDEATHSIG, how->death_signal) < 0) return errno;
+        // The signal only adds protection, and some sandboxes forbid prctl.
+        (void)prctl(PR_SET_PDEATHSIG, how->death_signal);
         // The parent may have ended before the prctl call.
         if (getppid() != parent) return ESRCH;
     }

@@ -5,7 +5,8 @@ import RedlockPlatform
 /// COMMAND and all processes that it has started.
 ///
 /// A signal to its process group misses those that have left the group, as `timeout` and `setsid` do. This program is a subreaper,
-/// so all of them stay its descendants, and /proc shows them. Without /proc, only the group is known.
+/// so all of them stay its descendants, and /proc shows them. Without /proc, only the group is known. In a sandbox that
+/// forbids subreapers, a process is lost from sight once it is outside the group and its parent has ended.
 final class Descendants {
     struct Member: CustomStringConvertible {
         fileprivate let id: pid_t
@@ -41,6 +42,7 @@ final class Descendants {
     /// The children that this program had before COMMAND, from a shell that became this program by `exec`.
     private let inheritedChildren = Set(Descendants.all().filter { $0.parent == getpid() }.map(\.id))
 
+    private let adoptsOrphans = cprocess_adopt_orphans()
     /// Without it, no descendant counts as a daemon.
     private let pipe = InheritedPipe()
     /// The processes that have had their SIGTERM. Many programs take a second one as an order to drop their work.
@@ -49,7 +51,6 @@ final class Descendants {
     let command: ChildProcess
 
     init(starting start: () throws -> ChildProcess) throws {
-        cprocess_adopt_orphans()
         command = try start()
         pipe?.closeWriteEnd()
     }
@@ -83,9 +84,10 @@ final class Descendants {
         return pipe?.isAtEnd == true && members.allSatisfy { $0.session != session } ? .daemons : .work
     }
 
-    /// The descendants whose parents have ended, as arguments of kill(2). Without /proc, the group stands for them.
+    /// The descendants whose parents have ended, as arguments of kill(2). If they cannot be found, the group stands for them.
     private var orphans: [pid_t] {
-        Member("self") == nil ? [-command.id] : members { _ in true }.filter { !$0.hasEnded }.map(\.id)
+        guard adoptsOrphans, Member("self") != nil else { return [-command.id] }
+        return members { _ in true }.filter { !$0.hasEnded }.map(\.id)
     }
 
     /// - Throws: `notPermitted` if a process runs as a user whom this one may not signal.

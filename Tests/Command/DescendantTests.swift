@@ -24,6 +24,20 @@ struct DescendantTests {
         #expect(!cluster.hasKey("r"))
     }
 
+    @Test("Where prctl is forbidden, the command runs, and a signal still reaches what it leaves behind")
+    func sandbox() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let sandbox = try await preloading(Programs.shim("sandbox")).joined(separator: " ")
+        let program = try cluster.start("exec \(sandbox) $RUN -v r -- sh -c 'sleep 600 & echo worker $!'")
+        let worker = try await worker(of: program)
+        await program.skip(to: "command ended")
+        #expect(cluster.hasKey("r"))
+        program.process.signal(SIGTERM)
+        try await eventually("the worker ends") { hasEnded(worker) }
+        _ = await program.finish()
+        #expect(!cluster.hasKey("r"))
+    }
+
     @Test("With --release-at-exit a daemon runs on without the lock")
     func daemon() async throws {
         let cluster = try await startCluster(nodes: 1)

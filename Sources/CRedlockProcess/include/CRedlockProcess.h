@@ -8,6 +8,7 @@
 #define REDLOCK_CPROCESS_H
 
 #include <signal.h>
+#include <stdbool.h>
 #include <sys/types.h>
 #include <time.h>
 
@@ -39,8 +40,9 @@ struct cprocess_start {
 // If the file is a script without `#!`, /bin/sh runs it, as shells do.
 int cprocess_start(const struct cprocess_start *how, pid_t *id);
 
-// Makes this process the parent of its descendants whose parents end, so that it learns of their end. Linux only.
-void cprocess_adopt_orphans(void);
+// Makes this process the parent of its descendants whose parents end, so that it learns of their end.
+// Returns false on other systems than Linux, and in a sandbox that forbids it.
+bool cprocess_adopt_orphans(void);
 
 // Has the kernel kill a process group when this process ends, however it ends, unless it is untethered before. Without
 // two free descriptors it has no effect. Linux only.
