@@ -1,13 +1,11 @@
 // Every other module gets the C library by `import RedlockPlatform`.
 //
 // `canImport(Glibc) && !PORTABLE` chooses the calls that only Linux has. The other branches use POSIX, and
-// `make test-portable` runs them on Linux. No test has run a branch for Darwin or Musl.
+// `make test-portable` runs them on Linux. No test has run a branch for Darwin.
 //
 // What a lock cycle calls is public and inlinable, so that it costs no call into this module.
 #if canImport(Darwin)
 @_exported public import Darwin
-#elseif canImport(Musl)
-@_exported public import Musl
 #else
 @_exported public import Glibc
 #endif
