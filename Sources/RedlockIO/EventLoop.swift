@@ -45,6 +45,7 @@ internal import RedlockPlatform
     private var lastWatch = Poller.timerExpiry
     /// When the timer expires. Nil if it is not set or has expired.
     private var timerDeadline: Int64?
+    private var delayedActions: [(time: Int64, action: () -> Void)] = []
     /// For `onTimer`: what arrived at the sockets by this time has been served. In nanoseconds of the time source.
     package private(set) var servedAt: Int64 = 0
     private var onIteration: () -> Void = {}
@@ -118,6 +119,7 @@ extension EventLoop {
         actions.withLock { $0 = nil }
         onTimer = {}
         onIteration = {}
+        delayedActions = []
         if case .manual(let time) = time { time.forget(self) }
     }
 
@@ -153,6 +155,7 @@ extension EventLoop {
         servedAt = time.nanoseconds
         // Replies may have arrived while this process was paused. Read them before the timer counts them as timed out.
         _ = unsafe serveSockets(wait(buffer, blocks: false))
+        performDueActions()
         onTimer()
     }
 
@@ -221,6 +224,18 @@ extension EventLoop {
 // MARK: - Timer
 
 extension EventLoop {
+    /// Runs an action once the machine's clock has reached this time, in nanoseconds. Call it on the loop's thread.
+    package func perform(at time: Int64, _ action: @escaping () -> Void) {
+        delayedActions.append((time, action))
+        wake(at: time)
+    }
+
+    private func performDueActions() {
+        for (time, action) in exchange(&delayedActions, with: []) {
+            if time <= servedAt { action() } else { perform(at: time, action) }
+        }
+    }
+
     /// Sets the timer, so that `onTimer` is called at this time or earlier. It may be earlier because the timer is not
     /// set again for a later time: one early wake-up costs less than a system call for each change.
     ///

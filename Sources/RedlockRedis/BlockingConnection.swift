@@ -4,8 +4,7 @@ internal import RedlockPlatform
 
 /// A connection to a node that blocks the calling thread, up to a deadline that covers all calls.
 ///
-/// It tries the addresses of a host one by one, as ``RedisSocket`` does, and
-/// uses the same formatter and reader.
+/// It chooses among the addresses of a host as ``RedisSocket`` does, and uses the same formatter and reader.
 package struct BlockingConnection: ~Copyable {
     package enum Failure: Error, Hashable, Sendable {
         /// The host name cannot be resolved. The text has the reason.
@@ -85,11 +84,16 @@ package struct BlockingConnection: ~Copyable {
     }
 
     private static func dial(_ addresses: [SocketAddress], until deadline: Int64) throws(Failure) -> Int32 {
-        var last = Failure.name("the host has no address")
-        for address in addresses {
-            do { return try dial(address, until: deadline) } catch { last = error }
+        var race = AddressRace(addresses)
+        defer { race.close() }
+        race.startNext()
+        while !race.sockets.isEmpty {
+            let ready = wait(for: race.sockets, events: POLLOUT, until: min(race.nextStart ?? deadline, deadline))
+            if let ready, race.finish(ready) { return ready }
+            guard BootClock.nanoseconds < deadline else { throw .connectTimedOut }
+            race.startNext()
         }
-        throw last
+        throw failure(race.error)
     }
 
     private static func secure(
@@ -116,22 +120,6 @@ package struct BlockingConnection: ~Copyable {
         _ = close(descriptor)
     }
 
-    private static func dial(_ address: SocketAddress, until deadline: Int64) throws(Failure) -> Int32 {
-        let descriptor = try address.connectedSocket().mapError { failure($0.number) }.get()
-        guard wait(for: descriptor, events: POLLOUT, until: deadline) else {
-            _ = close(descriptor)
-            throw .connectTimedOut
-        }
-        var number: Int32 = 0
-        var size = socklen_t(MemoryLayout<Int32>.size)
-        _ = unsafe getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &number, &size)
-        guard number == 0 else {
-            _ = close(descriptor)
-            throw failure(number)
-        }
-        return descriptor
-    }
-
     private static func failure(_ number: Int32) -> Failure {
         switch number {
         case ECONNREFUSED: .refused
@@ -142,12 +130,19 @@ package struct BlockingConnection: ~Copyable {
 
     /// Returns false if the deadline passes first.
     private static func wait(for descriptor: Int32, events: Int32, until deadline: Int64) -> Bool {
+        wait(for: [descriptor], events: events, until: deadline) != nil
+    }
+
+    /// Returns the first descriptor that is ready; nil if the deadline passes first.
+    private static func wait(for descriptors: [Int32], events: Int32, until deadline: Int64) -> Int32? {
+        var entries = descriptors.map { pollfd(fd: $0, events: Int16(events), revents: 0) }
         while true {
             let left = deadline - BootClock.nanoseconds
-            guard left > 0 else { return false }
-            var entry = pollfd(fd: descriptor, events: Int16(events), revents: 0)
+            guard left > 0 else { return nil }
             let milliseconds = Int32(min((left + 999_999) / 1_000_000, Int64(Int32.max)))
-            if unsafe poll(&entry, 1, milliseconds) > 0 { return true }
+            if unsafe poll(&entries, nfds_t(descriptors.count), milliseconds) > 0 {
+                return entries.first { $0.revents != 0 }?.fd
+            }
         }
     }
 }

@@ -11,8 +11,7 @@ final class RedisSocket {
     typealias ReplyHandler = (ReplyReader) throws(ReplyReader.ProtocolError) -> Void
 
     private enum Phase {
-        case resolving
-        case dialling(remaining: ArraySlice<SocketAddress>)
+        case connecting
         case securing
         case open
         case closed
@@ -29,7 +28,10 @@ final class RedisSocket {
     private let reader: ReplyReader
     /// They refer to the owner, and are dropped at the end of the connection.
     private var handlers: (replies: ReplyHandler, end: (String, Outage) -> Void)?
-    private var phase = Phase.resolving
+    private var phase = Phase.connecting
+    private var race = AddressRace([])
+    /// The watch of each socket in the race.
+    private var raceWatches: [Int32: EventLoop.WatchID] = [:]
     private var descriptor: Int32 = -1
     private var watch: EventLoop.WatchID?
     private var output: [UInt8] = []
@@ -60,9 +62,11 @@ final class RedisSocket {
     ///   - onEnd: Called once, with the reason, unless the owner closes the connection first.
     func open(onReplies: @escaping ReplyHandler, onEnd: @escaping (String, Outage) -> Void) {
         handlers = (onReplies, onEnd)
-        connector.resolve { [self] outcome in
+        connector.resolver.resolve { [self] outcome in
             switch outcome {
-            case .success(let addresses): dial(addresses[...])
+            case .success(let addresses):
+                race = AddressRace(addresses)
+                dialNextAddress()
             case .failure(let error): end(error.description)
             }
         }
@@ -140,33 +144,37 @@ final class RedisSocket {
 // MARK: - Connecting
 
 extension RedisSocket {
-    private func dial(_ addresses: ArraySlice<SocketAddress>) {
-        guard let address = addresses.first else { return end("the host has no address") }
-        let remaining = addresses.dropFirst()
-        switch address.connectedSocket() {
-        case .success(let descriptor):
-            self.descriptor = descriptor
-            phase = .dialling(remaining: remaining)
-            do throws(EventLoop.SystemError) {
-                watch = try loop.watch(descriptor, interest: .readAndWrite) { [self] in handleReadiness(writable: $0) }
-            } catch {
-                end(error.description)
+    private func dialNextAddress() {
+        guard let socket = race.startNext() else { return race.sockets.isEmpty ? end(race.error) : () }
+        do throws(EventLoop.SystemError) {
+            raceWatches[socket] = try loop.watch(socket, interest: .readAndWrite) { [self] isWritable in
+                if isWritable { finishDialling(socket) }
             }
-        case .failure(let error):
-            remaining.isEmpty ? end(error.number) : dial(remaining)
+        } catch {
+            return end(error.description)
+        }
+        guard let start = race.nextStart else { return }
+        loop.perform(at: start) { [weak self] in
+            // A failure may have begun that address already.
+            if self?.race.nextStart == start { self?.dialNextAddress() }
         }
     }
 
-    private func finishDialling(_ remaining: ArraySlice<SocketAddress>) {
-        var number: Int32 = 0
-        var size = socklen_t(MemoryLayout<Int32>.size)
-        _ = unsafe getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &number, &size)
-        guard number == 0 else {
-            guard !remaining.isEmpty else { return end(number) }
-            closeDescriptor()
-            return dial(remaining)
+    private func endRace() {
+        for watch in exchange(&raceWatches, with: [:]).values { loop.unwatch(watch) }
+        race.close()
+    }
+
+    private func finishDialling(_ socket: Int32) {
+        if let watch = raceWatches.removeValue(forKey: socket) { loop.unwatch(watch) }
+        guard race.finish(socket) else { return dialNextAddress() }
+        endRace()
+        descriptor = socket
+        do throws(EventLoop.SystemError) {
+            watch = try loop.watch(socket, interest: .read) { [self] in handleReadiness(writable: $0) }
+        } catch {
+            return end(error.description)
         }
-        if let watch { loop.change(watch, to: .read) }
         guard let tls = connector.tls else { return becomeOpen() }
         do throws(TLSFailure) {
             security = try tls.connect()
@@ -198,10 +206,6 @@ extension RedisSocket {
 
 extension RedisSocket {
     private func handleReadiness(writable: Bool) {
-        if case .dialling(let remaining) = phase {
-            if writable { finishDialling(remaining) }
-            return
-        }
         if writable, waitsToWrite {
             waitsToWrite = false
             if let watch { loop.change(watch, to: .read) }
@@ -284,6 +288,7 @@ extension RedisSocket {
     /// Ends the connection, and tells the owner why.
     func end(_ reason: String, kind: Outage = .unreachable) {
         guard !isClosed else { return }
+        endRace()
         if descriptor >= 0 { closeDescriptor() }
         phase = .closed
         output = []
