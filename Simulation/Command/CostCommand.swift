@@ -16,6 +16,9 @@ enum CostCommand {
             Another N/4 stories slow the nodes down, and are compared with a textbook
             client that waits 5 s. At most 2 % may stop a leader, have two holders, or miss
             a tenth of the requests that arrive during the fault.
+
+            In a few fixed stories, healthy servers accept no new connections. None of
+            these may be worse, or fail a request.
             """,
         run: { try await run($0).rawValue })
 
@@ -25,7 +28,16 @@ enum CostCommand {
         let jobs = try RedlockSim.jobs(arguments)
         let bearsFaults = try await compareFaults(seeds: first..<first + count, jobs: jobs)
         let bearsSlowness = try await compareSlowness(seeds: first..<first + (count + 3) / 4, jobs: jobs)
-        return bearsFaults && bearsSlowness ? .asExpected : .liveness
+        let bearsQuotas = try compareRefusedConnections()
+        return bearsFaults && bearsSlowness && bearsQuotas ? .asExpected : .liveness
+    }
+
+    private static func compareRefusedConnections() throws -> Bool {
+        let runs = try FaultStory.refusedConnections.flatMap { try $0.compare() }
+        let worse = runs.filter { $0.cost != nil || $0.protected.failedRequests > 0 }
+        Console.say(worse.map { "\($0.cost ?? "failed requests"): \($0.command)" })
+        Console.say("\(worse.count) of \(runs.count) runs without new connections are worse with the protections.")
+        return worse.isEmpty
     }
 
     private static func compareSlowness(seeds: Range<Int>, jobs: Int) async throws -> Bool {

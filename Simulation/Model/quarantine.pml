@@ -6,7 +6,8 @@
 //  3. An attempt that takes longer than QUARANTINE less drift fails.
 //
 // A vote counts only if its round began within CONFIRMATION after the server was last known not to be replaced. The limit of
-// an attempt counts from that confirmation too.
+// an attempt counts from that confirmation too. This assumes that the server lists the replica that replaces it. Otherwise a probe
+// confirms a deposed primary too, which is the variant NO_CONFIRMATION.
 //
 // Exclusion fails when an attempt is won during another lease. So the model follows one lease, the HOLDER's, with any number of
 // renewals, and one attempt, the RIVAL's. Either may begin first. The keys of other attempts could only cause refusals, which are

@@ -102,8 +102,9 @@ package enum Limits {
     /// The time between two dials of a ``Confirmation`` that has evidence.
     static let dialIntervalWithEvidence = Nanoseconds.seconds(16)
 
-    /// For how long a replica that has left may be about to replace its primary. Redis waits as long for it (`repl-backlog-ttl`).
-    static let missingReplicaMemory = Nanoseconds.seconds(3_600)
+    /// For how long a missing replica may be about to replace its primary. Sentinel takes 30 s to notice a failure by default, and some
+    /// charts for Kubernetes 60 s.
+    package static let failoverSuspicion = Nanoseconds.seconds(120)
 
     /// How many elements a reused array keeps capacity for after a large batch.
     @usableFromInline package static let keptElements = 1_024

@@ -60,6 +60,7 @@ package enum NodeFactsReader {
             if case .null = replies[recordReply] { facts.clock = wall }
         }
         readIdentity(info, into: &facts)
+        facts.replicas = replicas(info)
         if let policy = info["maxmemory_policy"], policy != "noeviction", info["maxmemory"] != "0" {
             facts.evictionPolicy = InfoText.printable(policy)
         }
@@ -111,21 +112,16 @@ extension NodeFactsReader {
             $0.hasPrefix("\(process)/") ? $0 : nil
         }
         facts.incarnation = former.map { "\(process)/\($0)" } ?? recorded ?? process
-        facts.followingReplicas = followingReplicas(info)
     }
 
-    /// A promotion lowers `connected_slaves` at once, and leaves the backlog. A replica that is cut off stays `online`, but its lag
-    /// passes 1 s. Managed services that hide their replicas show no replication ID either.
-    private static func followingReplicas(_ info: InfoText) -> Int? {
-        guard info["master_replid"] != nil, let count = info["connected_slaves"].flatMap({ UInt8($0) }) else {
-            return nil
+    /// A promoted replica leaves the list at once. One that is cut off stays `online`, but its lag passes 1 s.
+    private static func replicas(_ info: InfoText) -> NodeFacts.Replicas? {
+        guard let count = info["connected_slaves"].flatMap({ UInt8($0) }) else { return nil }
+        let online = (0..<count).compactMap { info["slave\($0)"]?.split(separator: ",") }.filter {
+            $0.contains("state=online")
         }
-        guard count > 0 else { return info["repl_backlog_active"] == "0" ? 0 : nil }
-        let allFollow = (0..<count).allSatisfy { index in
-            let fields = info["slave\(index)"]?.split(separator: ",") ?? []
-            return fields.contains("state=online") && fields.contains { ["lag=0", "lag=1"].contains($0) }
-        }
-        return allFollow ? Int(count) : nil
+        let following = online.count { $0.contains("lag=0") || $0.contains("lag=1") }
+        return NodeFacts.Replicas(following: following, lagging: online.count - following)
     }
 
     /// An ID that fits into a record: 1 to 128 visible ASCII characters. Those of Redis have 40.

@@ -106,7 +106,7 @@ final class RedisLink {
             return open(handler)
         }
         if let servers, let required = servers.requiredReplicas, case .success(let facts) = handshake.primary,
-            (facts.followingReplicas ?? 0) < required
+            facts.replicas?.following ?? 0 < max(required, facts.replicas?.listed ?? 0)
         {
             let reason =
                 "possible network partition: Sentinel \(servers.informant) can reach fewer than half of all Sentinels, and the primary it reports has lost a replica"

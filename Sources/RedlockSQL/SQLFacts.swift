@@ -2,6 +2,8 @@ internal import RedlockCore
 internal import RedlockPlatform
 
 extension Handshake {
+    static let replicaColumn = 9
+
     /// Reads what a SQL server and its table say about themselves. The columns of ``SQLStatement/facts`` are, in this order:
     ///
     /// 1. why the server gives no locks, with what to change; null if there is no such reason;
@@ -13,7 +15,7 @@ extension Handshake {
     /// 7. the name of the server and its table. A restart keeps it. A replica has another one, also after its promotion;
     /// 8. the name of this process of the server;
     /// 9. the name of its Galera cluster; null for a standalone server;
-    /// 10. whether it has replicas, or may have some that this user cannot see.
+    /// 10. the number of its replicas; null if this user cannot count them.
     init(facts row: [String?], lookupTime: Nanoseconds = .zero) {
         guard row.count == 10, let server = row[6], let process = row[7] else {
             self = .unfit("the server did not identify itself")
@@ -32,8 +34,7 @@ extension Handshake {
             record: row[3] == "" ? nil : row[3])
         facts.lookupTime = lookupTime
         facts.isReplica = row[1] == "1"
-        facts.hasOpaqueReplicas = row[9] != "0" || cluster != nil
-        facts.followingReplicas = facts.hasOpaqueReplicas ? nil : 0
+        facts.replicas = row[Self.replicaColumn].flatMap { UInt16($0) }.map { NodeFacts.Replicas(following: Int($0)) }
         if !isDurable { facts.remarks = [Self.notDurable] }
         self = .server(facts)
     }

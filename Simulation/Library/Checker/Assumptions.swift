@@ -15,6 +15,7 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
     case memory = "keys-kept"
     case record = "data-loss-visible"
     case onePrimary = "one-primary"
+    case listedReplica = "replica-listed"
     case oneNodeList = "same-nodes"
     case bootClocks = "client-clock-runs"
     // A holder learns of a loss in advance
@@ -37,6 +38,8 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
         case .record:
             "A node lost its data, and clients could not tell when: its clock jumped, or it hides its identity."
         case .onePrimary: "An old primary kept granting locks after a failover."
+        case .listedReplica:
+            "An old primary that listed no replica kept renewing locks after a failover. Stop or demote it before its address moves."
         case .oneNodeList: "Clients used different servers for the same lock."
         case .bootClocks: "The holder's clock stood still while its virtual machine was stopped."
         case .promptWrites: "The holder was paused between its check and its write. Only a fencing token prevents this."
@@ -137,7 +140,20 @@ extension RunState {
         if key.hasExpired, clients[key.holder].stoppedUntil >= since {
             return (.bootClocks, key.node, "lacked \(subject) after the holder's machine was stopped")
         }
+        if staysWithOldPrimary(key) {
+            return (.listedReplica, key.node, "\(loss), and the holder was still on the old primary")
+        }
         return failedReclaim(of: key).map { (.reclaim, key.node, "\(loss), \($0)") }
+    }
+
+    /// Whether a failover took the key, and the holder missed the time to reclaim because its old primary gave it no reason to dial.
+    private func staysWithOldPrimary(_ key: MissingKey) -> Bool {
+        guard let deposal = nodes[key.node].deposal, key.promise.isByDeposed || key.promise.loss?.at == deposal.at,
+            key.standing != .quarantined
+        else { return false }
+        let reconnectedAt = self[client: key.holder, node: key.node].readyAt
+        return !watchesReplica(key.holder, at: deposal.at)
+            && reconnectedAt > deposal.at + SimulationOptions.confirmationLifetime
     }
 
     /// Whether the node hid its loss of data from the competitor, or a step of its clock has ended the quarantine early.

@@ -17,7 +17,7 @@ extension Cluster {
     mutating func handshake(of node: Int, at time: Int64) -> Handshake {
         var facts = nodes[node].facts(as: node, at: time)
         if nodes[node].silences > 0 { return .server(NodeFacts(clock: facts.clock, record: facts.record)) }
-        if options.showsReplicas, nodes[node].store == .redis { facts.followingReplicas = 1 }
+        facts.replicas = options.replicas.facts
         guard let defect = nodes[node].handshakeDefects.last else { return .server(facts) }
         nodes[node].wrongHandshakes += 1
         // What the library's reader makes of such answers.

@@ -9,7 +9,7 @@ extension RunSetting {
         RunSetting("snapshot-period", for: \.snapshotPeriod, as: .time(atLeast: 1_000)).refining("persistence"),
         RunSetting("aligned-syncs", for: \.alignsSyncs, as: .onOff),
         RunSetting("log-time", for: \.logTime, as: .time()),
-        RunSetting("shows-replicas", for: \.showsReplicas, as: .onOff),
+        RunSetting("replicas", for: \.replicas, as: .word),
         RunSetting("denies-subscriptions", for: \.deniesSubscriptions, as: .onOff),
         RunSetting("lying-queues", for: \.lyingQueues, as: .number(in: 0...15)),
         RunSetting("jitter", for: \.jitter, as: .time()).refining("latency"),

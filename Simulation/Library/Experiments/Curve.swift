@@ -108,7 +108,6 @@ extension Curve {
             job-clients \(count)
             workers 2
             locks \(2 * count)
-            shows-replicas on
             duration 93s
             at 19s slow-accept node 1 by 100ms
             at 20s \(fault) for 3s

@@ -47,6 +47,16 @@ package struct FaultStory: Sendable {
         }
     }
 
+    /// Healthy servers accept no new connections for a minute, as at a quota. The client's open connections keep working.
+    package static let refusedConnections = ["following", "hidden", "none"].flatMap { replicas in
+        [("redis", "1"), ("redis", "3"), ("postgresql", "1"), ("mariadb", "1")].map { store, nodes in
+            FaultStory([
+                ("nodes", nodes), ("store", store), ("replicas", replicas), ("duration", "90s"),
+                ("at", "10s block-dials node all for 60s"),
+            ])
+        }
+    }
+
     /// Plays the story with requests, and with a leader.
     package func compare() throws -> [Comparison] {
         try [false, true].map { isLeader in

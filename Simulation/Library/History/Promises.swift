@@ -141,13 +141,26 @@ extension RunState {
         return min(time(of: client), deposedAt + Nanoseconds(SimulationOptions.confirmationLifetime))
     }
 
-    /// When the node's primary was last deposed, on the client's clock. Nil if the client cannot see that, because the protection is off or
-    /// a server conceals its identity.
+    /// From when the client can see that the node's primary was deposed, on the client's clock. Nil if it cannot, because the protection is
+    /// off or a server conceals its identity.
+    ///
+    /// The promotion of a listed replica shows at once. Any other shows only in the next regular dial, and a fault can make that fail.
     func visibleDeposal(of node: Int, for client: Int) -> Instant? {
         guard options.toleratesAmnesia, let deposal = nodes[node].deposal,
             lastFault([.hideInfo, .garbleInfo], on: node, during: deposal.at...now) == nil
         else { return nil }
-        return deposal.onClocks[client]
+        guard !watchesReplica(client, at: deposal.at) else { return deposal.onClocks[client] }
+        let mayFail = faults.contains {
+            $0.kind != .switchover && $0.affects(client, on: node, during: deposal.at...now)
+        }
+        let nextDial = SimulationOptions.dialInterval + options.dialTimeout(ofNode: node)
+        return mayFail ? nil : deposal.onClocks[client] + Nanoseconds(nextDial)
+    }
+
+    /// Whether the servers list a replica that the client has not given up.
+    func watchesReplica(_ client: Int, at time: Int64) -> Bool {
+        let age = clients[client].time(at: time) - clients[client].beganOnClock
+        return options.replicas == .following || options.replicas == .lagging && age.count < SimulationOptions.suspicion
     }
 
     func lastFault(_ kinds: [Fault.Kind], on node: Int, during span: ClosedRange<Int64>) -> Fault? {

@@ -146,7 +146,6 @@ extension FaultSchedule {
             \(Self.holderWithDefaults)
             nodes 1
             job-clients 2
-            shows-replicas on
             at \(sometime)ms block-dials client 1 for 60s
             at \(sometime)ms switchover node 1 for 60s
             at \(sometime)ms kill client 2 for 100ms

@@ -215,7 +215,7 @@ extension SimulationOptions {
         delay = random.logarithmic(50_000...Self.milliseconds(4)) / 1_000 * 1_000
         jitter = random.choose([0, delay / 4, delay, delay * 3]) / 1_000 * 1_000
         twoSites = random.chance(perMille: 200)
-        showsReplicas = random.chance(perMille: 500)
+        replicas = random.choose([.following, .following, .lagging, .hidden])
     }
 
     /// Draws every setting of the lock, because some bugs show only with two nodes, short TTLs and long delays together.

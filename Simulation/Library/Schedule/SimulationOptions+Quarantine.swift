@@ -5,6 +5,10 @@ package import RedlockCore
 extension SimulationOptions {
     /// For how long votes count after a confirmation, at most.
     static let confirmationLifetime = milliseconds(2_500)
+    /// The time between two dials of a client that suspects no failover.
+    static let dialInterval = milliseconds(16_000)
+    /// For how long a client suspects a failover because of a replica that stays behind.
+    static let suspicion = milliseconds(120_000)
 
     /// Whether nodes may restart without their keys at any time.
     package var toleratesAmnesia: Bool { quarantine != 0 }

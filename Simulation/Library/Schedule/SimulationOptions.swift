@@ -4,6 +4,20 @@ import RedlockCore
 ///
 /// The settings of the lock default to the library's. Times are in nanoseconds .
 package struct SimulationOptions: Hashable, Sendable {
+    /// What each server says about its replica.
+    package enum Replicas: String, Hashable, Sendable, CaseIterable {
+        case following
+        /// It is listed, but never catches up. So each process suspects a failover for its first two minutes.
+        case lagging
+        /// The server does not show its replicas, as some managed services do not.
+        case hidden
+        case none
+
+        var facts: NodeFacts.Replicas? {
+            self == .hidden ? nil : .init(following: self == .following ? 1 : 0, lagging: self == .lagging ? 1 : 0)
+        }
+    }
+
     /// How a node persists its keys over a restart.
     package enum Persistence: String, Hashable, Sendable, CaseIterable {
         case aofAlways = "aof-always"
@@ -71,8 +85,7 @@ package struct SimulationOptions: Hashable, Sendable {
     package var recovery = QuarantineTimes.standard.recovery.count
     /// How many clients, starting with the first, run jobs.
     package var jobClients = 0
-    /// Whether Redis nodes show that their replica follows them, so that clients rarely dial for a confirmation.
-    package var showsReplicas = false
+    package var replicas = Replicas.following
     /// Whether the nodes refuse every subscription, as they do for a user without access to channels.
     package var deniesSubscriptions = false
     /// How long the processes of all clients but the first live, unless they have a request; zero for the whole run.

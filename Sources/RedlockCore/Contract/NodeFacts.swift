@@ -5,10 +5,8 @@ package struct NodeFacts: Hashable, Sendable {
     package var name: String?
     /// A word that changes whenever the server may have lost writes: for Redis at a restart and at a promotion.
     package var incarnation: String?
-    /// How many replicas it has, if all of them follow it without lag. Zero only if it has had none lately.
-    package var followingReplicas: Int?
-    /// Whether it may have replicas of which it cannot tell that they follow. SQL servers count a replica that is cut off for a minute.
-    package var hasOpaqueReplicas = false
+    /// Nil if the server does not show its replicas to this user.
+    package var replicas: Replicas?
     package var isReplica: Bool
     /// The server's wall clock, as the time since 1970. Nil if it or the record may not be read.
     package var clock: Nanoseconds?
@@ -40,6 +38,18 @@ package struct NodeFacts: Hashable, Sendable {
     package var ownRecord: NodeRecord? {
         guard let text = record, let stored = NodeRecord(text), stored != .deposed else { return nil }
         return incarnation == nil || incarnation == stored.incarnation ? stored : nil
+    }
+
+    /// The replicas that a server lists. One that is still receiving its first copy is left out: it has nothing to be promoted with.
+    package struct Replicas: Hashable, Sendable {
+        package let listed: Int
+        /// How many of them follow without lag. A SQL server shows no lag, so all of its replicas count.
+        package let following: Int
+
+        package init(following: Int, lagging: Int = 0) {
+            self.following = following
+            listed = following + lagging
+        }
     }
 
     /// Something that an operator should know about a server, as text.

@@ -45,6 +45,10 @@ internal import RedlockIO
     /// The result of ``MySQLStatements/server``.
     private var server: SQLResult?
     private var dialect = MySQLStatements.Dialect()
+    /// The position of ``SQLStatement/facts`` in the transaction under way.
+    private var factsIndex: Int?
+    /// Whether the last facts counted a replica. The next ones then follow a ``MySQLStatements/heartbeat``.
+    private var hasReplicas = false
 
     var canListen: Bool { false }
 
@@ -119,8 +123,11 @@ extension MySQLConnection {
         // The server reads one query at a time.
         guard case .idle = phase else { return }
         phase = .running
-        var texts = ["START TRANSACTION", MySQLStatements.server]
-        var statementIndices: [Int?] = [nil, nil]
+        factsIndex = statements.firstIndex(of: .facts)
+        // A heartbeat that fails is not repeated, so that the next facts can show why.
+        let needsHeartbeat = factsIndex != nil && exchange(&hasReplicas, with: false)
+        var texts = (needsHeartbeat ? [MySQLStatements.heartbeat] : []) + ["START TRANSACTION", MySQLStatements.server]
+        var statementIndices: [Int?] = texts.map { _ in nil }
         for (index, statement) in statements.enumerated() {
             let own = MySQLStatements.texts(for: statement, dialect: dialect)
             texts += own
@@ -220,7 +227,9 @@ extension MySQLConnection {
         self.phase = .idle
         switch phase {
         case .preparing: handler(.opened)
-        case .running: handler(.committed(results, server: server))
+        case .running:
+            if let factsIndex { hasReplicas = results[factsIndex][Handshake.replicaColumn] ?? 0 > 0 }
+            handler(.committed(results, server: server))
         case .rollingBack(let failure): handler(.rolledBack(failure))
         case .dialling, .idle, .closed: preconditionFailure("received a result with no query in progress")
         }

@@ -29,6 +29,15 @@ enum MySQLStatements {
     static let server =
         "SELECT @@hostname, @@port, @@server_id, (SELECT 1 FROM redlock FORCE INDEX (PRIMARY) WHERE FALSE)"
 
+    /// Sends the replicas a change, unless another client has just done so.
+    ///
+    /// The server finds out that a replica has left only when a second write to it fails. On an idle server, a promoted replica would stay
+    /// in the count until a holder's second renewal, which is too late for a reclaim. Nothing reads the expiry of the version row.
+    static let heartbeat = """
+        UPDATE redlock SET expires = UTC_TIMESTAMP(6) - INTERVAL 1 DAY WHERE resource = ''
+        AND NOT TIMESTAMPDIFF(MICROSECOND, expires, UTC_TIMESTAMP(6) - INTERVAL 1 DAY) BETWEEN 0 AND 400000
+        """
+
     /// The servers differ in where they keep their status.
     struct Dialect: Hashable {
         var isMariaDB = true
@@ -205,11 +214,14 @@ enum MySQLStatements {
     ///
     /// The server counts its uptime in whole seconds, from a second that it keeps. A replica cannot have the `server_id` of its
     /// primary. It is known by `read_only` alone, because a server that replicates other databases is a valid node.
-    /// MySQL shows its replicas only to privileged users, so any server with a binary log may have some.
+    /// MySQL shows its replicas only to users with the PROCESS privilege, so with a binary log, a count of zero says nothing.
     private static func facts(_ dialect: Dialect) -> [String] {
         let isMariaDB = dialect.isMariaDB
         let schema = isMariaDB ? "information_schema" : "performance_schema"
         let table = "WHERE table_schema = DATABASE() AND table_name = 'redlock'"
+        // Versions before 8.0.22 lack this table, and skip the comment.
+        let senders =
+            " /*!80022 + (SELECT COUNT(*) FROM performance_schema.processlist WHERE command LIKE 'Binlog Dump%') */"
         let text = """
             SELECT CASE
             WHEN galera <> '' AND (quorate = 0 OR EXISTS (SELECT 1 FROM \(schema).global_variables
@@ -222,12 +234,12 @@ enum MySQLStatements {
             @@innodb_flush_log_at_trx_commit IN (1, 3) AND CONCAT(@@innodb_doublewrite) NOT IN ('0', 'OFF', 'DETECT_ONLY')
             AND (NOT @@log_bin OR @@sync_binlog = 1),
             CONCAT_WS(':', @@server_id, \(isMariaDB ? "" : "@@server_uuid, ")DATABASE()), CONCAT_WS(':', @@hostname, @@port, UNIX_TIMESTAMP() - uptime),
-            NULLIF(galera, ''), \(isMariaDB ? "replicas > 0" : "@@log_bin")
+            NULLIF(galera, ''), \(isMariaDB ? "replicas" : "IF(@@log_bin, NULLIF(0\(senders), 0), 0)")
             FROM (SELECT CAST(SUM(IF(VARIABLE_NAME = 'UPTIME', VARIABLE_VALUE, 0)) AS SIGNED) AS uptime,
-            SUM(VARIABLE_VALUE = 'Primary') AS quorate, SUM(VARIABLE_NAME LIKE 'SLAVE%' AND VARIABLE_VALUE <> '0') AS replicas,
+            SUM(VARIABLE_VALUE = 'Primary') AS quorate, CAST(SUM(IF(VARIABLE_NAME = 'SLAVES_CONNECTED', VARIABLE_VALUE, 0)) AS SIGNED) AS replicas,
             MAX(IF(VARIABLE_NAME LIKE 'WSREP%UUID', LEFT(VARIABLE_VALUE, 64), '')) AS galera
             FROM \(schema).global_status WHERE VARIABLE_NAME IN
-            ('UPTIME', 'WSREP_CLUSTER_STATE_UUID', 'WSREP_CLUSTER_STATUS', 'SLAVES_CONNECTED', 'SLAVE_CONNECTIONS')) AS status
+            ('UPTIME', 'WSREP_CLUSTER_STATE_UUID', 'WSREP_CLUSTER_STATUS', 'SLAVES_CONNECTED')) AS status
             LEFT JOIN redlock ON resource = ''
             """
         return [text]

@@ -232,7 +232,7 @@ struct PostgreSQLStatements {
         ON feed.oid = srsubid WHERE srrelid = own.oid AND feed.subenabled))::int,
         line.token, line.holder, \(microseconds("clock_timestamp()")),
         \(identityColumns(table: "own.oid")),
-        (EXISTS (SELECT FROM pg_stat_replication) OR EXISTS (SELECT FROM pg_replication_slots))::int
+        (SELECT count(*) FROM pg_stat_replication WHERE application_name <> 'pg_basebackup')
         FROM pg_control_system(), pg_class own LEFT JOIN \(table) line ON line.\(isRecord)
         WHERE own.oid = '\(table)'::regclass
         """

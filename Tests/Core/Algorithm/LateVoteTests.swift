@@ -14,7 +14,7 @@ struct LateVoteTests {
     @Test("A late grant counts only within a quarantine of the server's last confirmation", arguments: [false, true])
     func confirmation(isInTime: Bool) {
         play(nodes: 1, connected: false, checks: .scripted) { script in
-            script[server: 0].followingReplicas = nil
+            script[server: 0].replicas = .lagging
             let end = script.now + script.policy.longestAttempt
             script.run(for: .seconds(2))
             let lock = script.acquire(attempts: 1)

@@ -8,11 +8,13 @@ import Testing
 @Suite(.throttled(.computation))
 struct ReclaimTests {
     /// Plays a script to the holder of a lease of 10 s that renews itself.
+    ///
+    /// - Parameter replicas: How many follow; nil for one that lags.
     private func play(
         nodes: Int = 1, replicas: Int? = nil, for workload: Workload = .request, script: (Script, LockID) throws -> Void
     ) rethrows {
         try QuarantineTests.play(nodes: nodes) { stage in
-            for node in 0..<nodes { stage[server: node].followingReplicas = replicas }
+            for node in 0..<nodes { stage[server: node].replicas = replicas.map { .init(following: $0) } ?? .lagging }
             let lock = stage.acquire(autoRenew: true, workload: workload)
             stage.run(for: .seconds(1))
             try script(stage, lock)
@@ -242,17 +244,6 @@ struct ReclaimTests {
         }
     }
 
-    @Test("A replica that has left is missed for an hour, although another one still follows")
-    func missingReplica() {
-        play(replicas: 2) { script, _ in
-            script[server: 0].followingReplicas = 1
-            script.run(for: Limits.missingReplicaMemory - .seconds(10))
-            #expect(refuseDials(script, for: .milliseconds(1_500)) > 0)
-            script.run(for: .seconds(10))
-            #expect(refuseDials(script, for: .seconds(10)) == 0)
-        }
-    }
-
     @Test("A holder opens a new connection when its server hangs, and retries at once after a timeout")
     func hangs() {
         play(replicas: 1) { script, _ in
@@ -265,7 +256,7 @@ struct ReclaimTests {
         }
     }
 
-    @Test("Without replica status, a holder checks for a failover after 1.5 s, and an idle client does not")
+    @Test("While a replica lags, a holder checks for a failover after 1.5 s, and an idle client does not")
     func interval() {
         play { script, lock in
             let start = script.now - .seconds(1)
@@ -366,7 +357,10 @@ struct ReclaimTests {
     func vetoAfterStall() {
         play(nodes: 3) { script, lock in
             script.release(lock)
-            for node in 0...1 { script.replace(node) }
+            for node in 0...1 {
+                script.replace(node)
+                script[server: node].replicas = .lagging
+            }
             script.run(for: .seconds(15))
             let next = script.acquire()
             // Node 2 is late with its probe, while the acquire waits for the confirmations.

@@ -77,7 +77,7 @@ struct FullSizeTests {
                 }
                 script.disconnect(0)
                 script.expireKeys(on: 0)
-                script[server: 0] = Script.Server(name: "restarted", followingReplicas: 0)
+                script[server: 0] = Script.Server(name: "restarted", replicas: .init(following: 0))
                 script.run(for: .seconds(1))
                 #expect(script.keys(0).count == count && script.losses.isEmpty)
                 script.disconnect(0)

@@ -35,7 +35,7 @@ struct DialTests {
         "A dial confirms the server as of its start, so a vote after a slow one waits for another", arguments: [2, 3])
     func confirmationDate(seconds: Int64) {
         play(nodes: 1, connected: false, checks: .scripted) { script in
-            script[server: 0].followingReplicas = nil
+            script[server: 0].replicas = .lagging
             script.advance(by: .seconds(seconds))
             answerOldest(script)
             script.acquire()
@@ -105,7 +105,7 @@ struct DialTests {
     @Test("Health needs a trial write that is answered while a grant would count", arguments: [900, 1_100, 3_100])
     func health(delay: Int64) {
         play(nodes: 1, checks: .scripted) { script in
-            script[server: 0].followingReplicas = nil
+            script[server: 0].replicas = .lagging
             script.run(for: .seconds(2))
             let trial = script.adminRequest(.trialWrite)
             script.advance(by: .milliseconds(delay))
@@ -117,7 +117,7 @@ struct DialTests {
     @Test("A holder goes on dialling after a late handshake, although its connection answers")
     func afterLateHandshake() {
         play(nodes: 1, checks: .scripted) { script in
-            script[server: 0].followingReplicas = nil
+            script[server: 0].replicas = .lagging
             script.acquire(ttl: .seconds(30))
             for tick in 1...70 {
                 script.advance(by: .milliseconds(100))
@@ -153,7 +153,7 @@ struct DialTests {
         play(nodes: 1, checks: .scripted) {
             $0.connectTimeout = .milliseconds(100)
         } script: { script in
-            script[server: 0].followingReplicas = nil
+            script[server: 0].replicas = .lagging
             script.acquire(ttl: .seconds(30))
             script.run(for: .seconds(1))
             func serve(ticks: Int) {
@@ -174,7 +174,7 @@ struct DialTests {
     @Test("A request that waits for a confirmation ends although a slow server's dials hang")
     func queuedBehindLateDial() {
         play(nodes: 1, connected: false, checks: .scripted) { script in
-            script[server: 0].followingReplicas = nil
+            script[server: 0].replicas = .lagging
             script.advance(by: .seconds(3))
             answerOldest(script)
             let lock = script.acquire(ttl: .seconds(30))

@@ -9,7 +9,7 @@ struct RecentWriteTests {
     /// Plays a script to a holder, on a primary with one replica.
     private func play(script: (Script, LockID) -> Void) {
         QuarantineTests.play { stage in
-            stage[server: 0].followingReplicas = 1
+            stage[server: 0].replicas = .init(following: 1)
             let lock = stage.acquire(ttl: .seconds(30))
             stage.run(for: .milliseconds(100))
             script(stage, lock)
@@ -34,7 +34,7 @@ struct RecentWriteTests {
         "If a replica is missing, a shutdown waits up to 3 s for a possible failover", arguments: [false, true])
     func lingers(failsOver: Bool) {
         play { script, lock in
-            script[server: 0].followingReplicas = nil
+            script[server: 0].replicas = .lagging
             script.release(lock)
             script.reply(0, .released)
             script.shutdown()

@@ -10,7 +10,7 @@ struct SlowConfirmationTests {
     /// Only a new connection can confirm the server, and the last one is too old.
     private func play(_ change: (inout Settings) -> Void = { _ in }, script: (Script) -> Void) {
         RedlockCoreTests.play(nodes: 1, connected: false, checks: .scripted, change) { stage in
-            stage[server: 0].followingReplicas = nil
+            stage[server: 0].replicas = .lagging
             stage.run(for: .seconds(10))
             script(stage)
         }

@@ -12,7 +12,7 @@ struct SlowDialTests {
 
     private func handshake(_ script: Script, lookupTime: Nanoseconds) -> Handshake? {
         guard case .server(var facts) = script.handshake(of: 0) else { return nil }
-        facts.hasOpaqueReplicas = true
+        facts.replicas = .lagging
         facts.lookupTime = lookupTime
         return .server(facts)
     }

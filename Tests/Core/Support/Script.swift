@@ -82,7 +82,7 @@ final class Script {
         var record: String?
         var isReplica = false
         var evictionPolicy: String?
-        var followingReplicas: Int?
+        var replicas: NodeFacts.Replicas?
     }
 
     private struct Account {
@@ -110,9 +110,14 @@ final class Script {
     var wallLead: Nanoseconds?
     /// Whether several requests may listen to one channel.
     var sharesChannels = false
+    /// Whether the automatic checks refuse every dial beside an open connection.
+    var refusesConfirmations = false
+    /// The dials that have begun beside an open connection.
+    private(set) var confirmations = 0
     private(set) var rounds: [BroadcastID: NodeSet] = [:]
     private(set) var broadcasts = 0
     private var newsRead = 0
+    private var automaticAnswers = 0
     private var generator: any RandomNumberGenerator
     /// Inputs that the engine will get together; nil outside ``together(_:)``.
     private var gathered: [Input]?
@@ -132,7 +137,7 @@ final class Script {
         engine = Engine(policy, reports: reports)
         generator = SplitMix64(seed: seed)
         nodes = (0..<policy.nodeCount).map {
-            Node(server: Server(name: "node-\($0)", record: "node-\($0) 1 empty 0", followingReplicas: 0))
+            Node(server: Server(name: "node-\($0)", record: "node-\($0) 1 empty 0", replicas: .init(following: 0)))
         }
         self.checks = checks
         self.seed = seed
@@ -335,7 +340,7 @@ extension Script {
             isReplica: server.isReplica,
             clock: Nanoseconds(now.nanoseconds) + nodes[node].clockOffset, record: server.record)
         facts.evictionPolicy = server.evictionPolicy
-        facts.followingReplicas = server.followingReplicas
+        facts.replicas = server.replicas
         return .server(facts)
     }
 
@@ -614,7 +619,10 @@ extension Script {
     func wroteLate(since start: Instant) { engine.recordLateWrite(batchesSince: start, at: now) }
 
     func timer() {
+        // The answer to a check may make a dial due, and a driver would get it only after this timer.
+        let before = automaticAnswers
         handle(.timer())
+        if automaticAnswers > before, engine.nextDeadline <= now { handle(.timer()) }
         if engine.nextDeadline <= now { complain("the timer never comes to rest") }
     }
 }
@@ -651,9 +659,11 @@ extension Script {
     private func answerChecks() {
         for node in nodes.indices where checks == .automatic {
             if let command = nodes[node].unanswered.first {
-                if isAutomatic(command) { reply(node, execute(command, on: node)) }
+                guard isAutomatic(command) else { continue }
+                automaticAnswers += 1
+                reply(node, execute(command, on: node))
             } else if isConfirming(node) {
-                answerConfirmation(node)
+                if refusesConfirmations { refuseConfirmation(node) } else { answerConfirmation(node) }
             }
         }
     }
@@ -682,7 +692,7 @@ extension Script {
             forgetListener(node)
         case .dial(let node, let connection):
             nodes[node].openDials.append(connection)
-            if !nodes[node].isUp { nodes[node].dials += 1 }
+            if nodes[node].isUp { confirmations += 1 } else { nodes[node].dials += 1 }
         case .endDial(let node, let connection):
             removeDial(connection, of: node)
         case .select(let node, let connection):
@@ -853,6 +863,11 @@ extension Policy {
     convenience init(_ settings: Settings = .standard, nodes: Int) {
         self.init(settings, stores: Array(repeating: .redis, count: nodes))
     }
+}
+
+extension NodeFacts.Replicas {
+    /// For two minutes, only dials confirm such a server.
+    static let lagging = Self(following: 0, lagging: 1)
 }
 
 extension NodeFacts {

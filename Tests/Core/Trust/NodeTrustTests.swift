@@ -145,23 +145,14 @@ final class NodeTrustTests {
         arguments: [0, 2])
     func confirmation(replicas: Int) {
         func isCovered(after milliseconds: Int64) -> Bool {
-            trust.confirmation.covers(now + .milliseconds(milliseconds), policy: policy)
+            trust.confirmation.covers(now + .milliseconds(milliseconds), on: 0, policy: policy)
         }
         trust.confirmation.confirm(at: now)
         #expect(isCovered(after: 2_500) && !isCovered(after: 2_501))
         advance(seconds: 5)
-        trust.confirmation.observe(followingReplicas: replicas, askedAt: now)
+        trust.confirmation.observe(.init(following: replicas), askedAt: now)
         #expect(isCovered(after: 2_500) && !isCovered(after: 2_501))
         #expect(trust.confirmation.due(overdueAt: .distantFuture, policy: policy) == now + .seconds(11))
         #expect(trust.hasReplicas == (replicas > 0))
-    }
-
-    @Test("A missing replica may have been promoted, until it has been missing for an hour")
-    func missingReplica() {
-        trust.confirmation.observe(followingReplicas: 2, askedAt: now)
-        trust.confirmation.observe(followingReplicas: 1, askedAt: now + .seconds(3_599))
-        #expect(!trust.confirmation.hasEvidence)
-        trust.confirmation.observe(followingReplicas: 1, askedAt: now + .seconds(3_600))
-        #expect(trust.confirmation.hasEvidence)
     }
 }

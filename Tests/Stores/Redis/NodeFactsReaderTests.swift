@@ -32,18 +32,20 @@ struct NodeFactsReaderTests {
     }
 
     @Test(
-        "Replicas are counted only if none can have been promoted",
+        "The replicas that are online are listed, and follow if their lag is at most 1 s",
         arguments: [
-            ("master_replid:a connected_slaves:0 repl_backlog_active:0", 0),
-            ("master_replid:a connected_slaves:0 repl_backlog_active:1", nil),
-            ("connected_slaves:0 repl_backlog_active:0", nil),
-            ("master_replid:a connected_slaves:2 slave0:state=online,lag=0 slave1:state=online,lag=1,type=replica", 2),
-            ("master_replid:a connected_slaves:2 slave0:state=online,lag=0 slave1:state=online,lag=2", nil),
-            ("master_replid:a connected_slaves:1 slave0:state=wait_bgsave,lag=0", nil),
-            ("master_replid:a connected_slaves:1", nil),
-        ] as [(String, Int?)])
-    func replicas(fields: String, count: Int?) throws {
-        #expect(try facts(Self.primary + fields.replacing(" ", with: "\r\n")).followingReplicas == count)
+            ("", nil),
+            ("connected_slaves:0 repl_backlog_active:1", .init(following: 0)),
+            (
+                "connected_slaves:2 slave0:state=online,lag=0 slave1:state=online,lag=1,type=replica",
+                .init(following: 2)
+            ),
+            ("connected_slaves:2 slave0:state=online,lag=0 slave1:state=online,lag=2", .init(following: 1, lagging: 1)),
+            ("connected_slaves:1 slave0:state=wait_bgsave,lag=0", .init(following: 0)),
+            ("connected_slaves:1", .init(following: 0)),
+        ] as [(String, NodeFacts.Replicas?)])
+    func replicas(fields: String, replicas: NodeFacts.Replicas?) throws {
+        #expect(try facts(Self.primary + fields.replacing(" ", with: "\r\n")).replicas == replicas)
     }
 
     @Test("A server keeps its recorded identity after it has cleared master_replid2", arguments: ["a/b", "c/b"])

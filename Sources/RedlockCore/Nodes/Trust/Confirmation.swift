@@ -4,11 +4,11 @@
 /// *a vote counts only if the server was confirmed a short time before its round began. An attempt is won only with servers that were
 /// confirmed less than one quarantine before the decision.*
 ///
-/// A new connection that reaches the same server confirms it. So does *evidence* on the open connection: a probe which shows that all
-/// replicas still follow the server, or that it has none, so that none can have been promoted. With evidence, the client dials only
-/// rarely, to find an address that was moved to an unrelated server, and a dial that fails costs nothing.
+/// A new connection that reaches the same server confirms it. So does *evidence* on the open connection: a probe that gives the
+/// ``ReplicaWatch`` no reason to suspect a failover. With evidence, a dial that fails costs nothing. The client then dials only rarely, to
+/// find an address that was moved to a server that this one does not list.
 ///
-/// For example, the server is last confirmed at 0 s, and its replica is promoted at 0.1 s. Rounds that begin after 2.5 s no longer count
+/// For example, the server is last confirmed at 0 s, and its listed replica is promoted at 0.1 s. Rounds that begin after 2.5 s no longer count
 /// the old primary's votes, and the new primary is quarantined until 3.1 s at least. An attempt that begins at 2 s and waits for a slow answer
 /// cannot count the old primary after 3 s.
 struct Confirmation: Sendable {
@@ -19,19 +19,16 @@ struct Confirmation: Sendable {
     private var evidenceAt: Instant?
     /// The latest instant at which the server is known to have been the primary, by a dial or by evidence.
     private(set) var confirmedAt = Instant.distantPast
-    /// Whether the node was ever seen with ``NodeFacts/hasOpaqueReplicas``.
-    private var hasHadOpaqueReplicas = false
-    /// How many replicas must follow, and when that many last did. It outlives a restart, during which one may have been promoted.
-    private(set) var replicas = (count: 0, seenAt: Instant.distantPast)
+    var replicas = ReplicaWatch()
 
     var hasEvidence: Bool { evidenceAt != nil }
 
     /// Whether a vote counts in a round that has begun at this instant.
-    func covers(_ instant: Instant, policy: Policy) -> Bool {
+    func covers(_ instant: Instant, on node: Int, policy: Policy) -> Bool {
         if instant <= reachedAt + policy.confirmationLifetime { return true }
         guard let evidenceAt, instant <= evidenceAt + policy.confirmationLifetime else { return false }
         // After an idle time, the vote waits for the outcome of the dial that is overdue.
-        return instant <= triedAt + Limits.dialIntervalWithEvidence + policy.connectTimeout
+        return instant <= triedAt + Limits.dialIntervalWithEvidence + policy.dialTimeout(of: node)
     }
 
     /// When to dial. Without evidence, half of the holder's time to react is left for reconnecting and reclaiming.
@@ -59,17 +56,13 @@ struct Confirmation: Sendable {
         confirmedAt = max(confirmedAt, instant)
     }
 
-    /// Takes ``NodeFacts/followingReplicas`` from a handshake or a probe.
-    mutating func observe(followingReplicas count: Int?, askedAt: Instant) {
-        let expected = askedAt < replicas.seenAt + Limits.missingReplicaMemory ? replicas.count : 0
-        guard let count, count >= expected, !hasHadOpaqueReplicas else { return dropEvidence() }
-        replicas = (count, askedAt)
+    /// Takes the replicas of a handshake or a probe. A server that hides its replicas lists none.
+    mutating func observe(_ listed: NodeFacts.Replicas?, askedAt: Instant) {
+        let isSuspect = replicas.observe(listed ?? .init(following: 0), askedAt: askedAt, reachedAt: reachedAt)
+        guard !isSuspect else { return dropEvidence() }
         evidenceAt = askedAt
         confirmedAt = max(confirmedAt, askedAt)
     }
-
-    /// From now on, only dials confirm the node: a replica that is gone may have been promoted.
-    mutating func recordOpaqueReplicas() { hasHadOpaqueReplicas = true }
 
     mutating func dropEvidence() { evidenceAt = nil }
 }

@@ -24,13 +24,13 @@ struct NodeTrust: Sendable {
     init(node: Int) { self.node = node }
 
     /// Whether the present server was seen with a replica.
-    var hasReplicas: Bool { confirmation.replicas.count > 0 && confirmation.replicas.seenAt >= memory.changeSeenAt }
+    var hasReplicas: Bool { confirmation.replicas.expected > 0 }
 
     func needsConfirmation(_ policy: Policy) -> Bool { policy.needingConfirmation.contains(node) }
 
     /// Whether a vote counts in a round that has begun by this instant.
     func isConfirmed(at instant: Instant, policy: Policy) -> Bool {
-        confirmation.covers(instant, policy: policy) || !needsConfirmation(policy)
+        confirmation.covers(instant, on: node, policy: policy) || !needsConfirmation(policy)
     }
 
     var aliasEnd: Instant { alias?.until ?? .distantFuture }
@@ -107,8 +107,10 @@ struct NodeTrust: Sendable {
         let record = memory.observe(
             facts, isHandshake: isHandshake, askedAt: askedAt, lastContact: confirmation.reachedAt, at: batch.context)
         if memory.loss != before.loss { beginQuarantine(after: before, into: &batch) }
-        if facts.hasOpaqueReplicas { confirmation.recordOpaqueReplicas() }
-        confirmation.observe(followingReplicas: facts.followingReplicas, askedAt: askedAt)
+        if let now = facts.incarnation, let earlier = before.seen?.incarnation, now != earlier {
+            confirmation.replicas = ReplicaWatch()
+        }
+        confirmation.observe(facts.replicas, askedAt: askedAt)
         if let policy = facts.evictionPolicy {
             warn(.eviction, report: .evicts(node: node, policy: policy), into: &batch)
         }
