@@ -21,7 +21,7 @@ package final class Examination: Sendable {
     /// - Parameters:
     ///   - tls: The TLS files for all nodes.
     ///   - key: A key that no client uses, for the trials of the permissions.
-    ///   - makeLinks: Makes the links to SQL and etcd nodes.
+    ///   - makeLinks: Makes the links to nodes, as a client does.
     ///   - timeout: How long each node may take for all of its answers. All nodes are asked at the same time.
     package init(
         _ urls: [String], replacing old: [String]?, tls: TLSSettings = TLSSettings(), key: [UInt8],
@@ -69,15 +69,15 @@ package final class Examination: Sendable {
 
     private func ask(_ address: NodeAddress, policy: Policy, until deadline: Int64) -> Outcome {
         do throws(ProbeFailure) {
-            guard address.store == .redis else {
-                var report = ServerReport(
-                    try Probe.ask(address, by: makeLinks, until: deadline), policy: policy)
-                report.remarks += Probe.checkSinglePrimary(of: address, by: makeLinks, until: deadline)
-                return .success(report)
+            var report =
+                address.store == .redis
+                ? try Probe.ask(node: address, key: key, keySpaces: keySpaces, policy: policy, until: deadline)
+                : ServerReport(try Probe.ask(address, by: makeLinks, until: deadline), policy: policy)
+            // The members of a set of Sentinels or a cluster agree on their primary.
+            if address.store != .etcd, report.topology == nil {
+                report.primaries = Probe.primaries(of: address, by: makeLinks, until: deadline)
             }
-            return .success(
-                try Probe.ask(
-                    node: address, key: key, keySpaces: keySpaces, policy: policy, until: deadline))
+            return .success(report)
         } catch {
             return .failure(error)
         }

@@ -25,7 +25,7 @@ package struct Finding: Hashable, Sendable {
         case ignoredOptions
         // What a node is.
         case replica, topology, noPrimary, noReplica, failoverTime, slowFailover, partlyDown, proxy, sentinel,
-            hasReplicas,
+            hasReplicas, hiddenReplicas, severalPrimaries,
             oldVersion, loading,
             scriptRuns, notServing, unidentified
         // The durability of its data.

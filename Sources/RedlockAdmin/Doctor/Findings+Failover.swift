@@ -1,6 +1,34 @@
 import RedlockCore
+import RedlockIO
 
 extension NodeFindings {
+    /// Whether clients can disagree about the node's primary.
+    static func failovers(_ server: ServerReport) -> [Finding] {
+        var findings: [Finding] = []
+        if server.primaries.count > 1 {
+            findings.append(
+                Finding(
+                    .warning, code: .severalPrimaries,
+                    seen: "the addresses of this node lead to several primaries: \(server.primaries.enumeration)",
+                    risk:
+                        "A client that cannot reach the first one uses another, and can acquire locks that are already held.",
+                    change: "Use a name that leads to only one server, or stop or demote the others."))
+        }
+        if server.hidesReplicas, server.notReady == nil, server.mode != .sentinel {
+            let grant =
+                server.store == .redis
+                ? "" : " On MySQL, a user with the PROCESS privilege sees replicas in the Performance Schema."
+            findings.append(
+                Finding(
+                    .note, code: .hiddenReplicas, seen: "this user cannot see whether the server has replicas",
+                    risk:
+                        "If a failover leaves the old primary writable, its clients notice that only with their next new "
+                        + "connection, after up to 16 s. Two clients can hold a lock meanwhile.",
+                    change: "Make sure that a failover stops or demotes the old primary." + grant))
+        }
+        return findings
+    }
+
     /// Whether leases with the clients' TTL outlive the crash of a primary.
     static func failover(of topology: TopologyReport, replicas: Int64? = nil, expected: Expectations) -> Finding {
         guard replicas != 0 else {

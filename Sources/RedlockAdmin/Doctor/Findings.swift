@@ -12,7 +12,8 @@ package enum NodeFindings {
             findings = store(server, expected: expected)
         case .success(let server):
             findings =
-                role(server, expected: expected) + topology(server, expected: expected) + version(server)
+                role(server, expected: expected) + topology(server, expected: expected) + failovers(server)
+                + version(server)
                 + readiness(server)
                 + persistence(server, expected: expected)
                 + quarantine(server, expected: expected) + memory(server) + writing(server)

@@ -110,6 +110,10 @@ package struct ServerReport: Sendable {
     package var topology: TopologyReport?
     package var isReplica: Bool?
     package var replicas: Int64?
+    /// Whether it may have replicas that this user cannot see.
+    package var hidesReplicas = false
+    /// An address of each primary that the node's names lead to; empty if there is only one address.
+    package var primaries: [String] = []
     /// Whether it refuses writes while it has too few replicas.
     package var needsReplicas = false
     /// The same for two names of one server, and for members of one cluster that share their keys.

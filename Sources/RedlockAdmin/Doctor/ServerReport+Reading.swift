@@ -32,6 +32,8 @@ extension ServerReport {
         mode = info.mode.flatMap { Mode(rawValue: String($0)) }
         isReplica = info["role"].map { $0 == "slave" || $0 == "replica" }
         replicas = info.number("connected_slaves")
+        // Some managed services give a made-up count, and no replication ID.
+        hidesReplicas = replicas == nil || info["master_replid"] == nil && info["slave0"] == nil
         needsReplicas = info["min_slaves_good_slaves"] != nil
         runID = info["run_id"].map { InfoText.printable($0) }
         uptime = info.number("uptime_in_seconds").flatMap {

@@ -6,7 +6,7 @@ internal import RedlockRedis
 /// Makes the links to the nodes of any store.
 package typealias LinkMaker = @Sendable ([NodeAddress], EventLoop) -> any NodeLinks
 
-/// What a SQL or etcd node says, over the same links as every client uses.
+/// What a node says, over the same links as every client uses.
 struct StoreAnswers: Sendable {
     var store: Store
     var handshake: Handshake
@@ -16,7 +16,7 @@ struct StoreAnswers: Sendable {
 }
 
 extension Probe {
-    /// Asks a SQL or etcd node. It blocks, and checks nothing.
+    /// Asks a node of any store. It blocks, and checks nothing.
     static func ask(
         _ address: NodeAddress, by makeLinks: LinkMaker, until deadline: Int64
     ) throws(ProbeFailure) -> StoreAnswers {
@@ -50,24 +50,25 @@ extension Probe {
         return answers
     }
 
-    /// Asks each host of a PostgreSQL node, and remarks if several servers accept writes.
-    static func checkSinglePrimary(of address: NodeAddress, by makeLinks: LinkMaker, until deadline: Int64)
-        -> [NodeFacts.Remark]
-    {
-        guard address.store == .postgreSQL, !address.otherMembers.isEmpty else { return [] }
-        let primaries = address.members.compactMap { member in
-            // A host that hangs must leave time for the others.
-            let end = (BootClock.nanoseconds + deadline) / 2
-            return try? ask(address.server(member), by: makeLinks, until: end).handshake.primary.get()
+    /// Asks each address of each host of a node. Returns one address for each server that accepts writes; none if there is only one address.
+    static func primaries(of address: NodeAddress, by makeLinks: LinkMaker, until deadline: Int64) -> [String] {
+        let servers = address.members.flatMap { member -> [NodeAddress] in
+            guard case .tcp(let host, let port) = member else { return [address.server(member)] }
+            let found = (try? SocketAddress.resolve(host: host, port: port, numeric: false).get()) ?? []
+            return found.compactMap(\.numericHost).map { address.server(.tcp(host: $0, port: port), hostName: host) }
         }
-        guard Set(primaries.map(\.incarnation)).count > 1 else { return [] }
-        return [
-            NodeFacts.Remark(
-                seen: "several hosts of this node accept writes",
-                risk: "A new client that reaches only the former primary can acquire locks that are already held.",
-                change: "Stop the former primary, or make it a standby.")
-        ]
+        guard servers.count > 1 else { return [] }
+        var seen: Set<String> = []
+        return servers.compactMap { server in
+            // An address that hangs must leave time for the others.
+            let end = min(BootClock.nanoseconds + addressLimit, (BootClock.nanoseconds + deadline) / 2)
+            let name = try? ask(server, by: makeLinks, until: end).handshake.primary.get().name
+            return name.flatMap { seen.insert($0).inserted ? server.endpoint.description : nil }
+        }
     }
+
+    /// The longest wait for one of several addresses, in nanoseconds.
+    private static let addressLimit: Int64 = 3_000_000_000
 
     /// Throws if the link has ended.
     private static func check(_ event: LinkEvent) throws(ProbeFailure) {
@@ -92,6 +93,7 @@ extension ServerReport {
         check(facts, at: answers.answeredAt, policy: policy)
         runID = facts.name?.excerpt()
         remarks = facts.remarks
+        hidesReplicas = facts.replicas == nil && answers.store != .etcd
         isReplica = facts.isReplica
     }
 }
@@ -113,6 +115,7 @@ extension NodeFindings {
                 $0.costsVote ? .problem : .warning, code: .storeRemark, seen: $0.seen, risk: $0.risk, change: $0.change,
                 costsVote: $0.costsVote)
         }
-        return findings + quarantine(server, expected: expected) + speed(server, expected: expected) + clock(server)
+        return findings + failovers(server) + quarantine(server, expected: expected) + speed(server, expected: expected)
+            + clock(server)
     }
 }

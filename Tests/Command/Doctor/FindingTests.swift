@@ -39,6 +39,7 @@ struct FindingTests {
             $0.server["redis_mode"] = nil; $0.server["server_mode"] = "sentinel"
         },
         Case(.hasReplicas, .note, "2 replicas") { $0.replication["connected_slaves"] = "2" },
+        Case(.hiddenReplicas, .note, "cannot see") { $0.replication["master_replid"] = nil },
         Case(.oldVersion, .warning, "Redis 5.0.14") { $0.server["redis_version"] = "5.0.14" },
         Case(.loading, .problem, costsVote: true, "loading") { $0.persistence["loading"] = "1" },
         Case(.sentinel, .problem, costsVote: true, "Sentinel") {

@@ -48,7 +48,7 @@ struct SeveralHostsTests {
         let diagnosis = try await CLI.run([
             "doctor", "--json", "--time-limit", "60s", "--node", both,
         ])
-        #expect(diagnosis.lines.joined().contains("several hosts"))
+        #expect(diagnosis.lines.joined().contains("several primaries"))
         primary.kill()
         try await redlock.withLock("s", waitingUpTo: .seconds(60)) { _ in #expect(standby.value(of: "s") != nil) }
         await redlock.shutdown()
