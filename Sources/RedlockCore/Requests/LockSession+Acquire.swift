@@ -222,7 +222,7 @@ extension LockSession {
 
     /// Returns when to ask again.
     ///
-    /// - Parameter polls: Whether the request expects no notification, and wants no place in the wait queues.
+    /// - Parameter polls: Whether the request expects no notification.
     mutating func nextAttempt(after refusal: Refusal, polls: Bool, effects: inout Effects) -> Instant {
         if !polls, updateQueuePosition(after: refusal, effects: &effects) { return effects.now }
         return refusals.planNextAttempt(

@@ -17,6 +17,9 @@ struct Obstacles: Sendable {
     var heldName: UInt8? { heldNames.mostCommon { $0 } }
     var freePermits = FreePermits()
 
+    /// Whether a node has readers, or holders of permits, that this request cannot join. Their key has no single owner.
+    var hasSharedHolders: Bool { owners.contains { $0.ownerID == .anonymous } }
+
     /// A key lives for whole milliseconds, and is gone after the last of them.
     private static let expiryMargin = Nanoseconds.milliseconds(2)
 

@@ -2,27 +2,30 @@
 ///
 /// If each of them made a last attempt, the attempts of one process would split the votes among themselves, and a hot lock would be granted
 /// a quarter as often. But an outcome says little about another kind of request: readers keep a writer out, and not a further reader. The
-/// rule: *a refusal answers a queued request if it was given to the same kind of request during the call, or if a waiter of this process
+/// rule: *a refusal answers a queued request if the same kind of request asked for it during the call, or if a waiter of this process
 /// keeps that request out. A grant answers the requests that cannot share the lock.* An outage answers every request.
 struct SharedRefusal: Sendable {
     /// What a queued request is told.
     private(set) var refusal: Refusal
     /// What the request wanted that had this outcome.
     private let want: Want
-    private let receivedAt: Instant
+    /// When that request asked the nodes. The lock may have been released between then and the arrival of the votes.
+    private let askedAt: Instant
 
-    init(_ refusal: Refusal, of want: Want, at now: Instant) {
+    init(_ refusal: Refusal, of want: Want, askedAt: Instant) {
         self.refusal = refusal
         self.refusal.attempts = 0
         self.refusal.ahead = .contender
         self.refusal.pause = nil
         self.want = want
-        receivedAt = now
+        self.askedAt = askedAt
     }
 
-    init(behind holder: borrowing LockSession, at now: Instant) {
+    init(behind holder: borrowing LockSession) {
         let votes: [Vote] = holder.machine.attempt.tally.votes.map { $0 == .granted ? .heldByAnother : .notAsked }
-        self.init(Refusal(reason: .heldByAnother, attempts: 0, votes: votes), of: holder.want, at: now)
+        self.init(
+            Refusal(reason: .heldByAnother, attempts: 0, votes: votes), of: holder.want,
+            askedAt: holder.machine.attempt.askedAt)
         refusal.ahead = .holder
     }
 
@@ -33,7 +36,7 @@ struct SharedRefusal: Sendable {
         let wanted = lock.want
         if isOutage || waiters.contains(where: { $0.keepsOut(wanted) }) { return true }
         guard refusal.ahead != .holder else { return !want.canShare(with: wanted) }
-        return wanted == want && lock.requestedAt <= receivedAt
+        return wanted == want && lock.requestedAt <= askedAt
     }
 }
 

@@ -78,9 +78,9 @@ extension Requests {
     }
 
     /// The latest outcome for a request's resource; nil if none is known.
-    private func sharedRefusal(for index: Int, at now: Instant) -> SharedRefusal? {
+    private func sharedRefusal(for index: Int) -> SharedRefusal? {
         guard let head = waiting.head(for: index), isHolder(head) else { return waiting.latestRefusal(for: index) }
-        return SharedRefusal(behind: locks[head], at: now)
+        return SharedRefusal(behind: locks[head])
     }
 
     /// What the head of a request's contention wants, if it waits for the lock and has time left.
@@ -92,7 +92,7 @@ extension Requests {
 
     /// queued → refused, or overdue if no answer is known that is true for this request
     private mutating func endWait(of index: Int, effects: inout Effects) {
-        let shared = sharedRefusal(for: index, at: effects.now)
+        let shared = sharedRefusal(for: index)
         if let shared, shared.answers(locks[index], behind: waitingHead(for: index, at: effects.now)) {
             return refuseQueued(index, with: shared, effects: &effects)
         }
@@ -118,7 +118,7 @@ extension Requests {
     /// answer can share the lock with all that are ahead, and makes its last attempt beside them.
     private mutating func answerOverdue(after index: Int, effects: inout Effects) {
         guard exchange(&waiting[hasOverdueWith: index], with: false),
-            let shared = sharedRefusal(for: index, at: effects.now)
+            let shared = sharedRefusal(for: index)
         else { return }
         let isLastChance = !waiting.isQueued(index) && locks[index].machine.state != .ended
         var waiters = waitingHead(for: index, at: effects.now)
@@ -180,8 +180,8 @@ extension Requests {
             locks[index].machine.attempt.number > 0 || locks[index].request.mode != .exclusive
             || locks[index].queue != nil || waiting.isListening(for: index)
         if isContended {
-            let joinsQueues = !waiting.isCompanion(index) && !mustPoll(index, effects: effects)
-            locks[index].prepareContendedAttempt(waits: joinsQueues, permits: &permits, effects: &effects)
+            locks[index].prepareContendedAttempt(
+                waits: joinsQueues(index, effects: effects), permits: &permits, effects: &effects)
         }
         let unfenced: Verb.Acquisition = isContended ? .contended : .plain
         let acquisition: Verb.Acquisition = token.map { .fenced(proposedToken: $0) } ?? unfenced
@@ -241,7 +241,7 @@ extension Requests {
             waiting.recordSplit(index)
             return false
         }
-        let wasCompanion = waiting.recordRefusal(index, refusal: refusal, at: effects.now)
+        let wasCompanion = waiting.recordRefusal(index, refusal: refusal, askedAt: locks[index].machine.attempt.askedAt)
         answerOverdue(after: index, effects: &effects)
         return wasCompanion
     }
@@ -258,8 +258,16 @@ extension Requests {
         if refusal.reason == .heldByAnother, next <= effects.now { tryNow(index, effects: &effects) }
     }
 
-    /// Whether a request stays out of the nodes' wait queues and polls, because no notification would wake it. The nodes would otherwise
-    /// keep a free lock for it until its fallback delay ends.
+    /// Whether an attempt takes a place in the nodes' wait queues.
+    ///
+    /// The nodes keep a free lock for the first waiter, so one that polls would leave it idle. Such a request takes a place only behind
+    /// shared holders. They can overlap forever, unless a waiter holds the new ones back.
+    private func joinsQueues(_ index: Int, effects: borrowing Effects) -> Bool {
+        guard !waiting.isCompanion(index) else { return false }
+        return !mustPoll(index, effects: effects) || locks[index].refusals.obstacles.hasSharedHolders
+    }
+
+    /// Whether a request polls at the retry delay, because no notification would tell it of its turn.
     private func mustPoll(_ index: Int, effects: borrowing Effects) -> Bool {
         effects.policy.hasQueues
             && !(waiting.canListen(for: index) && effects.nodes.deliverNotifications(effects.policy))

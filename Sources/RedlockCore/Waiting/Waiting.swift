@@ -182,10 +182,10 @@ extension Waiting {
     }
 
     /// Returns whether the request was a companion, and now waits in the queue.
-    mutating func recordRefusal(_ index: Int, refusal: Refusal, at now: Instant) -> Bool {
+    mutating func recordRefusal(_ index: Int, refusal: Refusal, askedAt: Instant) -> Bool {
         guard let entry = contention(of: index) else { return false }
         contentions[entry].busySince = .distantFuture
-        contentions[entry].latestRefusal = SharedRefusal(refusal, of: wants[index], at: now)
+        contentions[entry].latestRefusal = SharedRefusal(refusal, of: wants[index], askedAt: askedAt)
         contentions[entry].companions.recordRefusal(refusal.reason)
         contentions[entry].companions.candidate = contentions[entry].queue.first
         return contentions[entry].companions.remove(index)

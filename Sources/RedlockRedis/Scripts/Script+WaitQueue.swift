@@ -84,7 +84,8 @@ extension Script {
             if isNews and head.order ~= request.order then
                 local reply = redis.pcall('PUBLISH', '\(Channel.prefix)' .. key .. ' ' .. head.channel, head.order)
                 -- This user cannot wake waiters, so they would keep the lock idle. They join again with their next attempt.
-                if type(reply) == 'table' then
+                -- Shared holders leave the queue as it is, because the next of them would pass the waiters every time.
+                if type(reply) == 'table' and request.want == '\(Want.whole)' then
                     onQueue('DEL', queue)
                     return reservedFor and redis.call('DEL', key)
                 end

@@ -9,6 +9,8 @@ struct PollingTests {
         case denied, broken, notAccepted, notAnswered
     }
 
+    private static let held = Answer.refused(milliseconds: 60_000, owner: OwnerID(number: 7))
+
     /// Lets time pass while the lock is held. Returns the attempts that node 0 gets meanwhile.
     @discardableResult
     private func attempts(during duration: Nanoseconds, _ script: Script) -> [Command] {
@@ -16,14 +18,14 @@ struct PollingTests {
         let end = script.now + duration
         while script.now < end {
             script.advance(to: min(script.nextDeadline, end))
-            while !script.unanswered(0).isEmpty { script.refuseAll() }
+            while !script.unanswered(0).isEmpty { script.refuseAll { _ in Self.held } }
         }
         return script.sent(0)[before...].filter(\.isAcquire)
     }
 
     private func beginWaiting(_ script: Script) {
         script.acquire(wait: .seconds(600))
-        for _ in 1...3 { script.refuseAll() }
+        for _ in 1...3 { script.refuseAll { _ in Self.held } }
     }
 
     private func deny(_ node: Int, _ script: Script) {
@@ -44,12 +46,26 @@ struct PollingTests {
             case .denied: deny(0, script)
             case .broken:
                 script.listening(0)
-                for _ in 1...2 { script.refuseAll() }
+                for _ in 1...2 { script.refuseAll { _ in Self.held } }
                 script.dropSubscriber(0)
             case .notAccepted: script.dropSubscriber(0)
             case .notAnswered: attempts(during: script.policy.connectTimeout, script)
             }
             #expect(isPolling(attempts(during: .seconds(1), script)))
+        }
+    }
+
+    @Test("Behind readers, the waiter polls from a place in the queue, so that new readers cannot starve it")
+    func behindReaders() {
+        play(nodes: 1) { script in
+            beginWaiting(script)
+            deny(0, script)
+            for _ in 1...2 {
+                script.advance(by: .milliseconds(200))
+                script.refuseAll { _ in .refused(milliseconds: 60_000, owner: .anonymous) }
+            }
+            #expect(script.lastAcquire?.entry?.leavesQueue == false)
+            #expect(attempts(during: .milliseconds(600), script).last?.entry?.leavesQueue == true)
         }
     }
 
@@ -62,7 +78,7 @@ struct PollingTests {
             attempts(during: .seconds(1), script)
             script.listening(0)
             #expect(script.lastAcquire?.entry?.leavesQueue == false && script.lastAcquire?.entry?.order == order)
-            for _ in 1...2 { script.refuseAll() }
+            for _ in 1...2 { script.refuseAll { _ in Self.held } }
             #expect(attempts(during: .milliseconds(999), script).isEmpty)
         }
     }
@@ -110,7 +126,7 @@ struct PollingTests {
         play(nodes: 1) { script in
             beginWaiting(script)
             script.acquire("other", wait: .seconds(600))
-            for _ in 1...3 { script.refuseAll() }
+            for _ in 1...3 { script.refuseAll { _ in Self.held } }
             deny(0, script)
             script.confirm(0)
             #expect(attempts(during: .seconds(1), script).allSatisfy { $0.entry?.leavesQueue == true })

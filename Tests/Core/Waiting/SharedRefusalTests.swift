@@ -107,6 +107,20 @@ struct SharedRefusalTests {
         }
     }
 
+    @Test("A refusal that was already on its way answers no later request, because the lock may be free by then")
+    func refusalInFlight() {
+        play(nodes: 1) { script in
+            let first = script.acquire(mode: Self.twoPermits)
+            script.advance(by: .milliseconds(10))
+            script.acquire(mode: Self.twoPermits)
+            script.advance(by: .milliseconds(10))
+            let later = script.acquire(mode: Self.twoPermits)
+            script.refuseAll { _ in .refused(milliseconds: 60_000, owner: OwnerID(number: 7)) }
+            serve(script, granting: [Self.twoPermits])
+            #expect(script.refusal(of: first)?.reason == .heldByAnother && script.isGranted(later))
+        }
+    }
+
     @Test("A reader whose wait ends gets the refusal that an earlier reader got meanwhile")
     func refusalDuringCall() {
         play(nodes: 1) { script in

@@ -292,19 +292,22 @@ struct WaitingTests {
 
     private static let cure = "+subscribe +publish &redlock:*"
 
-    @Test("A release reserves the lock for a waiter only if it may wake that waiter", arguments: [false, true])
-    func releaseWithoutChannels(isCured: Bool) async throws {
+    @Test(
+        "A release reserves the lock for a waiter if it may wake that waiter, or if new readers would pass the waiter",
+        arguments: [(false, false), (true, false), (false, true)])
+    func releaseWithoutChannels(isCured: Bool, isShared: Bool) async throws {
         let cluster = try await startCluster(nodes: 1)
         let node = cluster.nodes[0]
         let rules = "ACL SETUSER limited on >secret ~* resetchannels +@all -@pubsub \(isCured ? Self.cure : "")"
         node.command(rules.split(separator: " ").map(String.init))
         let holder = try Redlock.forTest(cluster.urls.map { $0.replacing("redis://", with: "redis://limited:secret@") })
-        let held = try await holder.acquire("r", ttl: Self.ttl, waitingUpTo: .seconds(60))
+        let held = try await holder.acquire(
+            "r", isShared ? .shared : .exclusive, ttl: Self.ttl, waitingUpTo: .seconds(60))
         let order = WaitQueue.Order(arrival: .seconds(1))
         node.command("ZADD", "r{r}:redlock-queue", "0", "\(order) \((time(nil) + 600) * 1_000) 900000 0 x waiter")
         await held.release()
         await holder.shutdown()
-        #expect(node.command("EXISTS", "r", "r{r}:redlock-queue") == .integer(isCured ? 2 : 0))
+        #expect(node.command("EXISTS", "r", "r{r}:redlock-queue") == .integer(isCured || isShared ? 2 : 0))
     }
 
     @Test("Another library's key without an expiry is a held lock")

@@ -2,9 +2,8 @@ import RedlockCore
 
 /// A caller who is told that another client holds the lock had a conflicting holder or waiter at some time during the call.
 ///
-/// A holder is whoever has a key on a node, even if its attempt fails later. A waiter is a request with a wait. The call counts from a few
-/// round trips before its beginning, because releases and replies take time to arrive. Around a fault they can take any time, so refusals
-/// are not judged there.
+/// A holder is whoever has a key on a node, even if its attempt fails later. A waiter is a request with a wait, and counts for a few round
+/// trips longer, until its entries are gone from the queues. Around a fault that can take any time, so refusals are not judged there.
 struct TrueRefusals: Monitor {
     /// The keys that have been replaced or deleted, and the waits that have ended, in the order of time.
     private var pastKeys: [(attempt: Int32, name: Int, until: Int64)] = []
@@ -33,16 +32,18 @@ struct TrueRefusals: Monitor {
 
     private func check(_ caller: ObservedCaller, in run: RunState, findings: inout Findings) {
         let options = run.options
-        let since = caller.askedAt - run.arrivalBound - options.nodeTimeout * Int64(options.stores.isEmpty ? 0 : 1)
+        let since = caller.askedAt - run.arrivalBound
         // The queue entry of a waiter that was killed or cut off outlives it.
         let entryLifetime = 2 * options.fallbackDelay + Limits.entryMargin.count
         guard options.lyingQueues == 0, run.anyFault.isQuiet(since: since - entryLifetime - options.livenessBound)
         else { return }
+        // A limit on attempts, which only the simulator sets, cuts the search for a free permit short.
+        guard options.maximumAttempts == 0 || options.use(of: caller.resource) != .permits else { return }
         let rivals = run.competitors(of: caller).filter { $0.phase == .waiting }
         let hadWaiter =
             rivals.contains(where: \.hasWait)
             || pastWaits.reversed().prefix { $0.until >= since }.contains { $0.request.conflicts(with: caller.request) }
-        let holders = conflictingKeys(for: caller.request, since: since, in: run)
+        let holders = conflictingKeys(for: caller.request, since: caller.askedAt, in: run)
         // Requests for permits that are still under way take up permits too.
         let wasFull = Want(caller.request.mode).permits.map { holders.count + rivals.count >= $0 } ?? !holders.isEmpty
         findings.expect(
