@@ -15,7 +15,11 @@ jobs:
       fail-fast: false
       matrix:
         command: [.ci/run, make mutants, make test-portable, make api]
-    runs-on: ubuntu-latest
+        runner: [ubuntu-latest]
+        include:
+          - command: make test
+            runner: ubuntu-24.04-arm
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 90
     container:
       image: swift:6.3-bookworm

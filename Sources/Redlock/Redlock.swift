@@ -175,8 +175,8 @@ extension Redlock {
     /// ``Configuration/quarantine``, and a final attempt of 3 s. Once an outage has lasted 10 s, calls fail at the end
     /// of `wait`. On overloaded nodes, the final attempt may first wait 2 s for capacity.
     ///
-    /// `body` runs on the caller's actor, with the caller's task-local values, priority and executor preference. If the lease expires before
-    /// `body` can start, because this process was paused, the function waits for the lock again until the same deadline.
+    /// `body` runs on the caller's actor, with the caller's task-local values, priority and executor preference (on macOS, from 26.4).
+    /// If the lease expires before `body` can start, because this process was paused, the function waits for the lock again until the same deadline.
     ///
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
