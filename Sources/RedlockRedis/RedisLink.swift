@@ -91,6 +91,8 @@ final class RedisLink {
             case .connected(let handshake): handleHandshake(handshake)
             case .closed(let reason, let kind):
                 fail(LinkFailure(servers == nil ? reason : "primary \(server): \(reason)", kind: kind))
+            case .answers(let answers) where servers != nil:
+                handler?(.answers(known.sentinelWatch.completing(answers, at: known.connectors.loop.time.nanoseconds)))
             case .handshakeError, .answers, .pushes: handler?(event)
             }
         }
@@ -105,8 +107,8 @@ final class RedisLink {
             close(discardUnsent: false)
             return open(handler)
         }
-        if let servers, let required = servers.requiredReplicas, case .success(let facts) = handshake.primary,
-            facts.replicas?.following ?? 0 < max(required, facts.replicas?.listed ?? 0)
+        if let servers, servers.isCutOff, case .success(let facts) = handshake.primary,
+            facts.replicas?.following ?? 0 < max(servers.knownReplicas, facts.replicas?.listed ?? 0)
         {
             let reason =
                 "possible network partition: Sentinel \(servers.informant) can reach fewer than half of all Sentinels, and the primary it reports has lost a replica"

@@ -18,6 +18,7 @@ final class KnownServers {
     /// Called when a Sentinel announces a new primary. Nil for no subscription.
     var onSwitch: ((NodeAddress.Endpoint) -> Void)?
     private var sentinels: [SentinelConnection] = []
+    var sentinelWatch = SentinelWatch()
     var partitionCheck = PartitionCheck.State.due
     private var lookups = (second: Int64(0), count: 0)
 
@@ -57,8 +58,9 @@ package struct Servers: Sendable {
     package let primary: NodeAddress
     /// A Sentinel or a member that has named the primary.
     package let informant: NodeAddress
-    /// If the informant is a Sentinel that is cut off from the others: how many replicas must follow the primary.
-    var requiredReplicas: Int?
+    /// If the informant is a Sentinel: how many replicas it knows, including those that are down, and whether it is cut off from the others.
+    var knownReplicas = 0
+    var isCutOff = false
     /// On a cluster: the owner of the key with the number of partitions, and the number of shards.
     var keeperOfCount: NodeAddress?
     package var shards: Int?

@@ -28,6 +28,7 @@ final class SentinelLookup: Lookup {
 
     func start(_ finish: @escaping Completion) {
         self.finish = finish
+        known.sentinelWatch.beginLookup(at: known.connectors.loop.time.nanoseconds)
         let onSwitch = known.onSwitch == nil ? nil : receive
         let questions = ["GET-MASTER-ADDR-BY-NAME", "CKQUORUM", "MASTER"].map { ["SENTINEL", $0, name].words }
         for (index, sentinel) in address.members.enumerated() {
@@ -63,7 +64,9 @@ final class SentinelLookup: Lookup {
         let needed = (all + 1) / 2
         let agreeing = named.filter { $0.primary.endpoint == named.last?.primary.endpoint }
         if agreeing.count >= needed {
-            end(with: .success(agreeing.first { $0.requiredReplicas == nil } ?? agreeing[0]))
+            let servers = agreeing.first { !$0.isCutOff } ?? agreeing[0]
+            known.sentinelWatch.record(servers)
+            end(with: .success(servers))
         } else if named.count + failures.count == all {
             let reasons = failures.map(\.reason) + named.map { "one Sentinel reports \($0.primary.endpoint)" }
             let reason = "\(needed) of \(all) Sentinels must agree on the primary (\(reasons.joined(separator: "; ")))"
@@ -85,7 +88,8 @@ final class SentinelLookup: Lookup {
                 "\(sentinel): cannot check its connectivity to the other Sentinels; \(advice)", kind: .denied)
         }
         var servers = Servers(primary: address.server(primary), informant: address.sentinel(sentinel))
-        if reached <= others / 2 { servers.requiredReplicas = Int(replicas) }
+        servers.knownReplicas = Int(replicas)
+        servers.isCutOff = reached <= others / 2
         return servers
     }
 

@@ -127,7 +127,7 @@ extension LookupTests {
         try await withClient { known, loop in
             for _ in 0..<Self.repetitions {
                 let servers = try await find(by: sentinelLookup(at: sentinels, known: known), on: loop)
-                #expect(servers.requiredReplicas == (reached.contains(2) ? nil : 1))
+                #expect(servers.isCutOff == !reached.contains(2) && servers.knownReplicas == 1)
             }
         }
         #expect(sentinels[0].connections.count == 1)
