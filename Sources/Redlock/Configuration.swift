@@ -124,6 +124,9 @@ extension Redlock {
         /// Whether the client only reads locks, so that connecting must store nothing.
         package var isReadOnly = false
 
+        /// Whether warnings go to standard error while there is no observer.
+        package var logsWarnings = true
+
         /// Whether every exclusive lock gets a fencing token, as for `redlock run --fencing`.
         package var fencing = false
 
@@ -152,8 +155,8 @@ extension Redlock {
         /// failed node several times in the first second, and then up to twice a second, so cache a token for as long
         /// as it is valid.
         ///
-        /// If the closure throws, the previous result stays in use; if there is none, the connection fails with the
-        /// error's text. A call is cancelled after a minute. If a call has not returned after 2 s, a reconnect starts
+        /// If the closure throws, the previous result stays in use, and you get the event
+        /// ``Event/Kind/credentialsFailed``. If there is no previous result, the connection fails with the error's text. A call is cancelled after a minute. If a call has not returned after 2 s, a reconnect starts
         /// another in parallel and uses the first successful result.
         public var credentials: (@Sendable (_ node: String) async throws -> Credentials?)?
 

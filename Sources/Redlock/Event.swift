@@ -30,6 +30,9 @@ extension Redlock {
             public static let fencingTokenRaised = Kind(rawValue: "fencingTokenRaised")
             /// An attempt failed and will be retried in ``Event/retryIn`` at the latest.
             public static let retry = Kind(rawValue: "retry")
+            /// A call that waits without a limit, such as `lead` or `runOnSchedule`, is kept from its lock by something other than a holder.
+            /// The call goes on waiting. Reported once for each new reason, up to 16, until the lock is found held.
+            public static let stillWaiting = Kind(rawValue: "stillWaiting")
             /// The lock was acquired. It is valid for ``Event/expiresIn``.
             public static let acquired = Kind(rawValue: "acquired")
             /// The caller got an error instead of a lock.
@@ -51,6 +54,8 @@ extension Redlock {
             /// The lease has ended, but no quorum has confirmed its release. The client retries in the background. Until that succeeds
             /// or the TTL expires, other clients may find the lock held.
             public static let releaseFailed = Kind(rawValue: "releaseFailed")
+            /// The lease has ended, but no quorum is known to keep the lock for the rest of its minimum hold.
+            public static let minimumHoldLost = Kind(rawValue: "minimumHoldLost")
             /// An attempt at ``Event/run`` began in this process. ``Event/runAttempt`` is its number.
             public static let runStarted = Kind(rawValue: "runStarted")
             /// The run succeeded. ``Event/code`` is `notRecorded` if too few nodes recorded the success.
@@ -97,6 +102,9 @@ extension Redlock {
             /// A node has a memory limit and evicts keys, including locks. ``Event/reason`` names the policy. Reported once for
             /// each node.
             public static let nodeEvicts = Kind(rawValue: "nodeEvicts")
+            /// ``Configuration/credentials`` or a password file gave no result for a node, so the previous credentials stay in use.
+            /// Reported once until there is a result again.
+            public static let credentialsFailed = Kind(rawValue: "credentialsFailed")
             /// More than 16,384 releases were waiting for a node to reconnect, so the client dropped the oldest. Its key on that node
             /// expires after its TTL.
             public static let releaseDropped = Kind(rawValue: "releaseDropped")
@@ -156,8 +164,8 @@ extension Redlock {
         public var pause: Duration?
         /// A human-readable reason. The wording may change, so programs should use ``code`` and ``votes``.
         public var reason: String?
-        /// The code of the error, in ``Kind/retry``, ``Kind/refused``, ``Kind/renewalFailed``, ``Kind/lost`` and some events of runs; nil in all other
-        /// events. It distinguishes ordinary contention (`heldByAnother`) from an outage (`unavailable`).
+        /// The code of the error, in ``Kind/retry``, ``Kind/stillWaiting``, ``Kind/refused``, ``Kind/renewalFailed``, ``Kind/lost`` and some events
+        /// of runs; nil in all other events. It distinguishes ordinary contention (`heldByAnother`) from an outage (`unavailable`).
         public var code: RedlockError.Code?
 
         /// Creates an event with only a kind, for tests of code that reads events. Set the other properties as needed.

@@ -18,6 +18,8 @@ extension Redlock {
     /// Returns a stream of future events. If called before the first lock request, the stream also includes the first
     /// 256 events since the client was created.
     ///
+    /// The first call ends the client's own logging of warnings and errors to standard error.
+    ///
     /// ```swift
     /// for await event in redlock.events() where event.severity >= .info { print(event) }
     /// ```

@@ -76,9 +76,6 @@ extension Redlock.Lease {
         if let loss = loss ?? lapse, loss.code != .shutDown || hadExpired { throw loss }
     }
 
-    /// Whether the release has failed to leave the rest of the minimum hold on a quorum.
-    package var isMinimumHoldLost: Bool { state.withLock { $0.isMinimumHoldLost } }
-
     /// Whether the nodes have kept other clients out until this instant, even if the holder was told to stop before.
     package func wasExclusive(until instant: ContinuousClock.Instant) -> Bool {
         instant < validUntil && !state.withLock { $0.mayHaveLostKeys }

@@ -19,6 +19,8 @@ internal import RedlockRedis
 /// await redlock.shutdown()
 /// ```
 ///
+/// The client writes warnings and errors to standard error, until you call ``events(bufferingNewest:)``.
+///
 /// The algorithm is from the Redis documentation, "Distributed locks with Redis". The nodes must be independent of
 /// each other. A primary with its replicas, a set of Sentinels or a whole cluster is one node. With one node, it is the plain lock on a single server.
 public final class Redlock: Sendable {
@@ -127,7 +129,7 @@ public final class Redlock: Sendable {
         plainRequest = AcquireRequest(
             key: [], ttl: .zero, deadline: .distantFuture, maximumAttempts: configuration.maximumAttempts,
             maximumHold: configuration.maximumHold.map { Nanoseconds($0) }, workload: configuration.workload)
-        let observers = Observers(configuration.observers)
+        let observers = Observers(configuration.observers, log: configuration.logsWarnings ? .standardError : nil)
         let isPartitioned = configuration.partitions > 1
         var drivers: [Driver] = []
         do throws(EventLoop.SystemError) {

@@ -28,6 +28,7 @@ enum ClientOptions {
         var configuration = Redlock.Configuration()
         configuration.automaticQuarantine.request = configuration.automaticQuarantine.job
         configuration.workload = .job
+        configuration.logsWarnings = false
         if let time = try arguments.time("node-timeout", Redlock.Configuration.nodeTimeoutLimits) {
             configuration.nodeTimeout = time
         }

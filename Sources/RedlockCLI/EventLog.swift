@@ -93,7 +93,7 @@ struct EventLog: Sendable {
         case .releaseFailed where !isLost.withLock({ $0 }):
             Console.complain(
                 "redlock: lock '\(event.resource ?? "")' may stay held until its TTL expires: \(reason)")
-        case .sameServer, .nodeEvicts, .nodeUnverified:
+        case .sameServer, .nodeEvicts, .nodeUnverified, .credentialsFailed:
             // The set-up has a mistake, and is less safe than it seems.
             if let node = event.node { Console.complain("redlock: \(node): \(reason)") }
         case .runFailed:
@@ -106,6 +106,7 @@ struct EventLog: Sendable {
             Console.complain(
                 "redlock: the previous attempt failed; retrying in \(LockStatus.seconds(event.retryIn ?? .zero))")
         case .runSkipped: Console.complain("redlock: skipped run \(event.run ?? ""): \(reason)")
+        case .minimumHoldLost: Console.complain("redlock: lock '\(event.resource ?? "")': \(reason)")
         case .noProgress: Console.complain("redlock: \(reason)")
         default: break
         }

@@ -32,6 +32,7 @@ struct ReadOnlyClient {
         keySpaces = try NodeOptions.keySpaces(arguments)
         configuration.partitions = keySpaces.count
         configuration.isReadOnly = true
+        configuration.logsWarnings = false
         configuration.tls = try NodeOptions.tls(arguments)
         // A key that it copies must not name it as the holder.
         configuration.holder = .anonymous

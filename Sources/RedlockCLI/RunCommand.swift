@@ -121,11 +121,6 @@ struct RunCommand {
         let watch = options.minimumHold != nil ? watchRelease(exit: verdict.exit) : nil
         defer { watch?.cancel() }
         do { try await lease.releaseAfterWork() } catch { return error }
-        if lease.isMinimumHoldLost {
-            log.warning(
-                "too few nodes confirmed the hold for --at-least: another process may acquire the lock early",
-                event: RedlockError.Code.notRecorded.rawValue)
-        }
         return lossWhileSuspended(verdict)
     }
 

@@ -1,8 +1,8 @@
 /// Inputs that are handled together: their moment, and the directives that result. Every part of the engine is handed it.
 struct Batch: ~Copyable {
     var context: Context
-    /// Whether there are observers to report to.
-    var reports = false
+    /// Whether anybody wants the ordinary steps of locks.
+    var reportsSteps = false
     var isShuttingDown = false
     /// Swapped in for the batch.
     var directives: [Directive] = []
@@ -20,8 +20,11 @@ struct Batch: ~Copyable {
 
     mutating func post(_ event: Nodes.Event, of node: Int) { nodeEvents.append((node, event)) }
 
-    mutating func report(_ report: @autoclosure () -> Report) {
-        if reports { directives.append(.report(report())) }
+    mutating func report(_ report: Report) { directives.append(.report(report)) }
+
+    /// Reports something that happens to every lock. Those reports cost time, so they are made only on request.
+    mutating func reportStep(_ step: @autoclosure () -> Report) {
+        if reportsSteps { report(step()) }
     }
 
     mutating func endPart(of broadcast: BroadcastID?, on node: Int) {

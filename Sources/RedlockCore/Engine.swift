@@ -16,8 +16,8 @@ package struct Engine: Sendable {
     private var spareParts: [BroadcastPart] = []
     /// Empty between batches, and kept for its capacity.
     var nodeEvents = Deque<(node: Int, Nodes.Event)>()
-    /// Whether to append ``Directive/report(_:)``. It may change at any time.
-    package var reports: Bool
+    /// Whether to report the ordinary steps of locks, besides problems and changes of the nodes. It may change at any time.
+    package var reportsSteps: Bool
 
     private enum Shutdown: Equatable {
         case notRequested
@@ -29,9 +29,9 @@ package struct Engine: Sendable {
         case done
     }
 
-    package init(_ policy: Policy, reports: Bool = false) {
+    package init(_ policy: Policy, reportsSteps: Bool = false) {
         self.policy = policy
-        self.reports = reports
+        self.reportsSteps = reportsSteps
         nodes = Nodes((0..<policy.nodeCount).map { Node($0, policy: policy) })
     }
 
@@ -71,7 +71,7 @@ package struct Engine: Sendable {
     ) {
         pauses.detectPause(at: now)
         var batch = Batch(
-            context: Context(now: now, policy: policy, pauses: pauses), reports: reports,
+            context: Context(now: now, policy: policy, pauses: pauses), reportsSteps: reportsSteps,
             isShuttingDown: shutdown != .notRequested)
         swap(&batch.context.generator, &generator)
         swap(&batch.directives, &directives)

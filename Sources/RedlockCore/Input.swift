@@ -107,6 +107,8 @@ package enum Report: Sendable {
     case queued(LockID, behind: Int)
     /// `waited`: the time since the request.
     case refused(LockID, Refusal, retryAt: Instant?, waited: Nanoseconds)
+    /// An attempt of a request without a deadline has failed. No error will tell its caller why.
+    case stillWaiting(LockID, Refusal)
     case granted(LockID, Grant, OwnerID, waited: Nanoseconds)
     case extended(LockID, validUntil: Instant, votes: [Vote])
     case notExtended(LockID, ExtensionRefusal)

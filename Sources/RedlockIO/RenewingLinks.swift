@@ -31,6 +31,8 @@ package final class RenewingLinks: NodeLinks {
         /// When to fetch again, in nanoseconds of the loop's time source; nil before the first dial.
         var due: Int64?
         var last: Secret?
+        /// Whether a failure was reported since the last success.
+        var isFailing = false
         /// Reads the file.
         let reader: BlockingWork<Outcome>
         /// The latest dial, if it waits for credentials.
@@ -50,6 +52,8 @@ package final class RenewingLinks: NodeLinks {
     private let loop: EventLoop
     private let interval: Nanoseconds
     private var nodes: [Node]
+    /// Called when a node keeps its previous credentials because a fetch has failed. Nothing else would show that before they expire.
+    package var onFailure: ((_ node: Int, _ reason: String) -> Void)?
 
     /// - Parameter sources: For each node; nil if its credentials never change.
     package init(
@@ -120,6 +124,7 @@ package final class RenewingLinks: NodeLinks {
 
     package func handleTimer() {
         for node in nodes.indices where nodes[node].isDue(at: loop.time.nanoseconds) {
+            if nodes[node].patienceEnd != nil { reportFailure(of: node, reason: "no result within a minute") }
             nodes[node].endFetches()
             fetch(node)
         }
@@ -129,6 +134,7 @@ package final class RenewingLinks: NodeLinks {
     package func close() {
         for node in nodes.indices { nodes[node].endFetches() }
         nodes = nodes.map { Node(source: nil, reader: $0.reader) }
+        onFailure = nil
         links.close()
     }
 
@@ -176,6 +182,7 @@ extension RenewingLinks {
         case .success(let credentials):
             nodes[node].endFetches()
             nodes[node].isStale = false
+            nodes[node].isFailing = false
             guard exchange(&nodes[node].last, with: credentials) != credentials else { return }
             links.use(credentials, at: node)
             if let dial = nodes[node].waiting.take() { open(node, id: dial.id, dial.handler) }
@@ -183,8 +190,14 @@ extension RenewingLinks {
             nodes[node].failures += 1
             guard nodes[node].failures >= nodes[node].tasks.count else { return }
             nodes[node].endFetches()
+            let reason = "\(error)".excerpt()
+            reportFailure(of: node, reason: reason)
             nodes[node].waiting.take()?.handler(
-                .closed(reason: "could not get credentials: \("\(error)".excerpt())", kind: .turnedAway))
+                .closed(reason: "could not get credentials: \(reason)", kind: .turnedAway))
         }
+    }
+
+    private func reportFailure(of node: Int, reason: String) {
+        if nodes[node].last != nil, !exchange(&nodes[node].isFailing, with: true) { onFailure?(node, reason) }
     }
 }

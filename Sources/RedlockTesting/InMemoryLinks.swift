@@ -299,12 +299,15 @@ extension InMemoryNodes.Node {
 
 extension Redlock {
     /// Creates a client of in-memory nodes, for tests. The client runs the production code and uses the nodes' clock.
+    /// It writes nothing to standard error.
     ///
     /// - Throws: `RedlockError` with the code `invalidArgument` for a setting out of its range, or with `system` if the process
     ///   may not open another file descriptor: the event loop needs three.
     public convenience init(
         nodes: InMemoryNodes, configuration: Configuration = Configuration()
     ) throws(RedlockError) {
+        var configuration = configuration
+        configuration.logsWarnings = false
         let names = nodes.map(\.name)
         try self.init(nodes: names, databases: names, configuration: configuration, time: nodes.time) {
             loop, _ in

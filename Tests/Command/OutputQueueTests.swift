@@ -1,8 +1,8 @@
-import RedlockPlatform
+import RedlockCommandSupport
 import RedlockTestSupport
 import Testing
 
-@testable import RedlockCommandSupport
+@testable import RedlockPlatform
 
 @Suite("Output that nobody may read", .throttled(.computation))
 struct OutputQueueTests {

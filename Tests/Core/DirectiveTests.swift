@@ -14,9 +14,9 @@ struct DirectiveTests {
 
     // MARK: Reports
 
-    @Test("Each step of a lock is reported to observers, and reports are off by default")
+    @Test("Each step of a lock is reported to observers, if they ask for that")
     func steps() {
-        #expect(!Engine(Policy(nodes: 1)).reports)
+        #expect(!Engine(Policy(nodes: 1)).reportsSteps)
         play(nodes: 1) { script in
             let lock = script.acquire(wallClock: 1)
             for answer in [Answer.tooLow(5), .granted] { script.reply(0, answer) }

@@ -29,14 +29,14 @@ struct FuzzTests {
         fuzzer.run(steps: Self.steps)
     }
 
-    @Test("Decisions do not depend on whether reports are wanted", arguments: seeds(1..<6, quick: 2))
+    @Test("Decisions do not depend on whether steps are reported", arguments: seeds(1..<6, quick: 2))
     func reports(seed: UInt64) {
         var reporting = Fuzzer(seed: seed, areHonest: false, reports: true)
         reporting.run(steps: Self.steps)
         var silent = Fuzzer(seed: seed, areHonest: false, reports: false)
         silent.run(steps: Self.steps)
-        #expect(!reporting.script.reports.isEmpty)
-        #expect(silent.script.reports.isEmpty)
+        #expect(silent.script.reports.count < reporting.script.reports.count)
+        #expect(!silent.script.reports.contains { if case .vote = $0 { true } else { false } })
         #expect(reporting.script.told == silent.script.told)
     }
 

@@ -29,6 +29,8 @@ struct LockWorker {
         let arguments = Array(CommandLine.arguments.dropFirst())
         let nodes = arguments[1].split(separator: ",").map(String.init)
         var configuration = Redlock.Configuration()
+        // The tests read standard error together with the answers.
+        configuration.logsWarnings = false
         // These meet no node that hangs, or wait longer than this for one. A busy machine must not look like a fault.
         if ["count", "hold", "body", "stop", "watch"].contains(arguments[0]) {
             configuration.nodeTimeout = .seconds(2)

@@ -93,7 +93,7 @@ struct Clients {
             options.librarySettings(of: client), stores: stores,
             lists: lists.map { NodeSet($0.map { nodes.firstIndex(of: $0)! }) })
         // Reports cost time. Every eighth seed has them, for the checker of their durations.
-        return Engine(policy, reports: isTracing || schedule.seed.isMultiple(of: 8))
+        return Engine(policy, reportsSteps: isTracing || schedule.seed.isMultiple(of: 8))
     }
 
     /// Records the initial state, and starts all processes.

@@ -22,7 +22,12 @@ struct Callers {
         /// The generation of the caller's lock.
         var generation: UInt32 = 0
         var recipient: Caller?
+        /// Why a request without a deadline has been refused, since it last found a holder.
+        var reasons: Set<String> = []
     }
+
+    /// The most reasons that are remembered for one request. A server's error texts may differ each time.
+    static let reasonsPerRequest = 16
 
     private var entries: [Entry] = []
     private var count = 0
@@ -48,6 +53,17 @@ struct Callers {
         guard let index = index(of: lock) else { return nil }
         defer { entries[index].recipient?.recipient = .lease(lease) }
         return entries[index].recipient?.request
+    }
+
+    /// Returns whether any of the reasons is new. Beyond ``reasonsPerRequest``, none is.
+    mutating func addReasons(_ reasons: [String], of lock: LockID) -> Bool {
+        guard let index = index(of: lock), entries[index].reasons.count < Self.reasonsPerRequest else { return false }
+        defer { entries[index].reasons.formUnion(reasons) }
+        return !entries[index].reasons.isSuperset(of: reasons)
+    }
+
+    mutating func forgetReasons(of lock: LockID) {
+        if let index = index(of: lock) { entries[index].reasons = [] }
     }
 
     mutating func remove(_ lock: LockID) -> Caller? {

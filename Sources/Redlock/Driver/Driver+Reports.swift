@@ -15,6 +15,34 @@ extension Driver {
         return event
     }
 
+    func reportLostMinimumHold(of lock: LockID) {
+        guard var event = event(.minimumHoldLost, about: lock) else { return }
+        event.reason = "too few nodes confirmed the minimum hold, so another client may acquire the lock early"
+        observe(event)
+    }
+
+    func reportFailedCredentials(of node: Int, reason: String) {
+        var event = Redlock.Event(kind: .credentialsFailed)
+        event.node = nodes[node]
+        event.reason = "could not get new credentials, so the previous ones stay in use: \(reason)"
+        observe(event)
+    }
+
+    /// Returns nil unless the refusal has a new reason, other than a holder.
+    private func stillWaiting(for lock: LockID, after refusal: Refusal) -> Redlock.Event? {
+        guard refusal.reason != .heldByAnother else {
+            callers.forgetReasons(of: lock)
+            return nil
+        }
+        let votes = votes(of: refusal)
+        let reasons = [refusal.reason.code.rawValue] + votes.compactMap(\.detail)
+        guard callers.addReasons(reasons, of: lock), var event = event(.stillWaiting, about: lock) else { return nil }
+        event.votes = votes
+        event.reason = refusal.message
+        event.code = refusal.reason.code
+        return event
+    }
+
     func event(_ kind: Redlock.Event.Kind, about lock: LockID) -> Redlock.Event? {
         guard let recipient = callers[lock] else { return nil }
         var event = Redlock.Event(kind: kind)
@@ -65,6 +93,8 @@ extension Driver {
             event?.waited = Duration(waited)
             event?.reason = refusal.message
             event?.code = refusal.reason.code
+        case .stillWaiting(let lock, let refusal):
+            event = stillWaiting(for: lock, after: refusal)
         case .granted(let lock, let grant, let ownerID, let waited):
             event = about(.acquired, lock, grant.tally.votes)
             event?.lease = Lease.id(of: ownerID)

@@ -84,7 +84,7 @@ final class Driver: @unchecked Sendable {
     private var directives: [Directive] = []
     /// The time of the first batch since the last write.
     private var unwrittenSince: Instant?
-    private(set) var callers = Callers()
+    var callers = Callers()
     /// The callers of acquires and releases that the current batch has answered. They are resumed at its end.
     private var answered: [Suspension] = []
     private var extensions: [ExtensionID: Extension] = [:]
@@ -118,7 +118,7 @@ final class Driver: @unchecked Sendable {
         clock = MonotonicClock(loop.time)
         self.observers = observers
         wallClock = WallClockBesideBoot(loop.time)
-        engine = Engine(policy, reports: observers.areWanted)
+        engine = Engine(policy, reportsSteps: observers.wantSteps)
     }
 
     /// Starts the loop and dials the nodes. The loop keeps the driver alive until it is shut down.
@@ -130,7 +130,8 @@ final class Driver: @unchecked Sendable {
             onIteration: { self.iterate() })
         observers.attach(self)
         loop.perform {
-            self.engine.reports = self.observers.areWanted
+            self.engine.reportsSteps = self.observers.wantSteps
+            (self.links as? RenewingLinks)?.onFailure = self.reportFailedCredentials
             if !connectingOnDemand { self.connect() }
         }
     }
@@ -213,7 +214,7 @@ extension Driver {
             pauses.remove(pause)
             return nil
         case .observersChanged:
-            engine.reports = observers.areWanted
+            engine.reportsSteps = observers.wantSteps
             return nil
         case .beginWork(let lock):
             return .beginWork(lock)
@@ -236,7 +237,7 @@ extension Driver {
     private func begin(_ request: LockRequest, of resource: Resource) -> LockID? {
         if !exchange(&hasRequests, with: true) {
             observers.stopKeepingEarlyEvents()
-            engine.reports = observers.areWanted
+            engine.reportsSteps = observers.wantSteps
         }
         let failure: RedlockError
         switch request.begin(as: { engine.newLock() }) {
@@ -423,7 +424,7 @@ extension Driver {
             recipient.lease?.stepDown(
                 RedlockError(.shutDown, Loss.Reason.shutDown.message, resource: recipient.resource))
         case .minimumHoldNotKept(let lock):
-            callers.lease(of: lock)?.withLock { $0.isMinimumHoldLost = true }
+            reportLostMinimumHold(of: lock)
         case .released(let lock):
             forgetLease(of: lock)
         case .detached(let lock, let isForgotten):

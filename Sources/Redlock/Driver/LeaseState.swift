@@ -18,7 +18,6 @@ struct LeaseState: Sendable {
         var isReleased = false
         var releaseBegun = false
         var hasMinimumHold = false
-        var isMinimumHoldLost = false
         var mayHaveLostKeys = false
 
         var loss: RedlockError? { storedWatchers?.loss }

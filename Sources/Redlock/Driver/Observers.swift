@@ -2,7 +2,8 @@ internal import RedlockPlatform
 
 /// Who gets the events of one ``Redlock``. Any thread adds and removes observers, and the event loop calls them.
 ///
-/// Observers are code of this package, and never block. Users get ``Redlock/Events``.
+/// Observers are code of this package, and never block. Users get ``Redlock/Events``. Until the first observer is added, warnings
+/// go to the ``WarningLog``.
 final class Observers: Sendable {
     typealias Observer = @Sendable (Redlock.Event) -> Void
 
@@ -12,6 +13,7 @@ final class Observers: Sendable {
     private struct State {
         var observers: [(id: Int, observer: Observer)]
         var count: Int
+        var log: WarningLog?
         /// The events so far, until there is a request for a lock.
         var early: [Redlock.Event]?
         /// The drivers that run. A weak reference would slow down every retain of a driver.
@@ -22,13 +24,17 @@ final class Observers: Sendable {
 
     private let state: Locked<State>
 
-    init(_ observers: [Observer]) {
+    init(_ observers: [Observer], log: WarningLog?) {
         let numbered = observers.enumerated().map { (id: $0.offset, observer: $0.element) }
-        state = Locked(State(observers: numbered, count: observers.count, early: observers.isEmpty ? [] : nil))
+        let isUnobserved = observers.isEmpty
+        state = Locked(
+            State(
+                observers: numbered, count: observers.count, log: isUnobserved ? log : nil,
+                early: isUnobserved ? [] : nil))
     }
 
-    /// Whether the engines must make reports, which cost time.
-    var areWanted: Bool { state.withLock { !$0.observers.isEmpty || $0.early != nil } }
+    /// Whether the engines must report the ordinary steps of locks, which costs time.
+    var wantSteps: Bool { state.withLock { !$0.observers.isEmpty || $0.early != nil } }
 
     func attach(_ driver: Driver) { state.withLock { $0.drivers.append(driver) } }
 
@@ -44,6 +50,7 @@ final class Observers: Sendable {
     func add(_ observer: @escaping Observer, ending: @escaping @Sendable () -> Void = {}) -> Int {
         let (id, isOver) = state.withLock { state in
             for event in state.early ?? [] { observer(event) }
+            state.log = nil
             state.count += 1
             state.observers.append((state.count, observer))
             state.endings?[state.count] = ending
@@ -68,10 +75,11 @@ final class Observers: Sendable {
     }
 
     func tell(_ event: Redlock.Event) {
-        let observers = state.withLock { state in
+        let (observers, log) = state.withLock { state in
             if state.early?.count ?? .max < Self.earlyEvents { state.early?.append(event) }
-            return state.observers
+            return (state.observers, state.log)
         }
         for (_, observer) in observers { observer(event) }
+        log?.write(event)
     }
 }

@@ -21,10 +21,12 @@ struct Effects: ~Copyable {
 
     mutating func answer(_ answer: consuming CallerAnswer) { batch.answer(answer) }
 
-    mutating func report(_ report: @autoclosure () -> Report) { batch.report(report()) }
+    mutating func report(_ report: Report) { batch.report(report) }
 
-    mutating func report(_ failures: [NodeFailure], of lock: LockID) {
-        for (node, failure) in failures { report(.vote(lock, node: node, .failed(failure))) }
+    mutating func reportStep(_ step: @autoclosure () -> Report) { batch.reportStep(step()) }
+
+    mutating func reportVotes(_ failures: [NodeFailure], of lock: LockID) {
+        for (node, failure) in failures { reportStep(.vote(lock, node: node, .failed(failure))) }
     }
 
     mutating func newOwnerID() -> OwnerID { OwnerID(using: &batch.context.generator) }

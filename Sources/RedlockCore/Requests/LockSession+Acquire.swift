@@ -45,7 +45,7 @@ extension LockSession {
 
     private mutating func askAllNodes(_ command: Command, effects: inout Effects) -> Outcome? {
         let number = machine.attempt.number
-        effects.report(.attempt(id, number: Int(number)))
+        effects.reportStep(.attempt(id, number: Int(number)))
         let sent = effects.send(
             command, to: effects.nodes.all, purpose: .attempt(id, number: number), for: request.attemptWorkload)
         machine.recordSent(to: sent.asked)
@@ -76,7 +76,7 @@ extension LockSession {
 
     mutating func recordFailures(_ failures: [NodeFailure], effects: inout Effects) -> Outcome? {
         guard !failures.isEmpty else { return nil }
-        effects.report(failures, of: id)
+        effects.reportVotes(failures, of: id)
         let action = machine.recordFailures(failures, quorum: grantQuorum(effects), at: effects.context)
         return carryOut(action, effects: &effects)
     }
@@ -94,7 +94,7 @@ extension LockSession {
         switch action {
         case .wait: return nil
         case .raise(let raise):
-            effects.report(.raised(id, number: raise.token, nodes: raise.nodes))
+            effects.reportStep(.raised(id, number: raise.token, nodes: raise.nodes))
             let purpose = Purpose.raise(id, attempt: machine.attempt.number, round: raise.round)
             let sent = effects.send(command(.raise(to: raise.token)), to: raise.nodes, purpose: purpose)
             return recordFailures(sent.failed, effects: &effects)
@@ -119,7 +119,7 @@ extension LockSession {
             validUntil: machine.lease.validUntil, attempts: Int(attempt.number), tally: attempt.tally,
             fencingToken: attempt.fencing?.token ?? adoption?.fencingToken, mode: request.mode)
         let waited = effects.now - requestedAt
-        effects.report(.granted(id, grant, attempt.ownerID, waited: waited))
+        effects.reportStep(.granted(id, grant, attempt.ownerID, waited: waited))
         effects.answer(.granted(id, grant, attempt.ownerID))
         leaveQueuesAsSharedHolder(on: attempt.tally.declined, effects: &effects)
     }
@@ -173,7 +173,8 @@ extension LockSession {
     /// Answers the caller at once. It does not wait for the releases.
     mutating func refuse(_ refusal: Refusal, effects: inout Effects) {
         let waited = effects.now - requestedAt
-        effects.report(.refused(id, refusal, retryAt: nil, waited: waited))
+        let report = Report.refused(id, refusal, retryAt: nil, waited: waited)
+        if refusal.reason == .heldByAnother { effects.reportStep(report) } else { effects.report(report) }
         effects.answer(.refused(id, refusal))
         abortAttempt(entry: queue?.leavingEntry, effects: &effects)
         machine.end()

@@ -37,7 +37,7 @@ extension LockSession {
         if !reclaimed.isEmpty {
             failed += effects.send(command(.repair(milliseconds: milliseconds)), to: reclaimed, purpose: purpose).failed
         }
-        effects.report(failed, of: id)
+        effects.reportVotes(failed, of: id)
         carryOut(machine.recordRenewalFailures(failed, at: &effects.context), effects: &effects)
     }
 
@@ -66,7 +66,7 @@ extension LockSession {
     }
 
     private mutating func countRenewalVote(_ vote: Vote, from node: Int, round: UInt32, effects: inout Effects) {
-        effects.report(.vote(id, node: node, vote))
+        effects.reportStep(.vote(id, node: node, vote))
         updateKeys(with: vote, from: node, round: round, effects: &effects)
         carryOut(machine.recordRenewalVote(vote, from: node, round: round, at: &effects.context), effects: &effects)
     }
@@ -78,7 +78,7 @@ extension LockSession {
             keys.confirm(by: renewal)
             repairs.beginRound()
             repairs.plan(for: machine.lease, keys: keys, at: &effects.context)
-            effects.report(.extended(id, validUntil: machine.lease.validUntil, votes: renewal.tally.votes))
+            effects.reportStep(.extended(id, validUntil: machine.lease.validUntil, votes: renewal.tally.votes))
             effects.answer(.extended(id, validUntil: machine.lease.validUntil, callers: renewal.callers))
             machine.beginPendingRenewal(at: effects.context)
         case .failed(let renewal, let reason):
@@ -129,7 +129,7 @@ extension LockSession {
         // After a later round, this key ends too early to count, and that round has asked the node itself.
         guard machine.isHeld, round == keys.round else { return }
         keys.update(node, by: vote, round: round)
-        if vote == .granted { effects.report(.repaired(id, node: node)) }
+        if vote == .granted { effects.reportStep(.repaired(id, node: node)) }
         repairs.plan(for: machine.lease, keys: keys, at: &effects.context)
     }
 

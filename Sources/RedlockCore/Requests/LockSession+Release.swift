@@ -68,7 +68,11 @@ extension LockSession {
         machine.end()
         let held = effects.now - machine.lease.wonAt
         let isConfirmed = effects.policy.quorum.isMet(by: machine.release.confirmed)
-        effects.report(isConfirmed ? .released(id, held: held) : .releaseFailed(id, held: held))
+        if isConfirmed {
+            effects.reportStep(.released(id, held: held))
+        } else {
+            effects.report(.releaseFailed(id, held: held))
+        }
         effects.answer(.released(id))
     }
 

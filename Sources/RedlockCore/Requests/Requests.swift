@@ -81,7 +81,7 @@ extension Requests {
         switch purpose {
         case .attempt(_, let number), .raise(_, let number, _):
             let vote = checkCounter(in: vote, from: node, attempt: number, of: index, policy: effects.policy)
-            effects.report(.vote(lock, node: node, vote))
+            effects.reportStep(.vote(lock, node: node, vote))
             guard number == locks[index].machine.attempt.number else { return }
             let outcome =
                 if case .raise(_, _, let round) = purpose {

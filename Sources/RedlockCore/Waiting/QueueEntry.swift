@@ -34,7 +34,7 @@ struct QueueState: Sendable {
     }
 
     mutating func reportPosition(of lock: LockID, after refusal: Refusal, effects: inout Effects) {
-        if reportedAhead != refusal.waitersAhead { effects.report(.queued(lock, behind: refusal.waitersAhead + 1)) }
+        if reportedAhead != refusal.waitersAhead { effects.reportStep(.queued(lock, behind: refusal.waitersAhead + 1)) }
         reportedAhead = refusal.waitersAhead
     }
 

@@ -60,7 +60,7 @@ extension Requests {
         // Behind a holder of this process, the request waits for that holder, and not for the nodes.
         if !isHolder(waiting.head(of: key)) { locks[index].updateInterruption(effects) }
         guard let count = waiting.join(index, key: key, among: locks, at: effects.now) else { return }
-        effects.report(.queued(locks[index].id, behind: count))
+        effects.reportStep(.queued(locks[index].id, behind: count))
         guard locks[index].request.deadline > effects.now else { return endWait(of: index, effects: &effects) }
         // Its first attempt must come before the waiters of other processes that arrive later, so it needs an order.
         if effects.policy.hasQueues {
@@ -253,7 +253,8 @@ extension Requests {
         backOff(index, until: next, at: effects.now)
         let retryAt = locks[index].deadline(effects.policy)
         let waited = effects.now - locks[index].requestedAt
-        effects.report(.refused(locks[index].id, refusal, retryAt: retryAt, waited: waited))
+        effects.reportStep(.refused(locks[index].id, refusal, retryAt: retryAt, waited: waited))
+        if locks[index].request.deadline == .distantFuture { effects.report(.stillWaiting(locks[index].id, refusal)) }
         // An attempt in an outage may fail at once. The timer begins it, so that the stack does not grow.
         if refusal.reason == .heldByAnother, next <= effects.now { tryNow(index, effects: &effects) }
     }

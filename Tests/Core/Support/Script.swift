@@ -134,7 +134,7 @@ final class Script {
 
     init(_ policy: Policy, checks: Checks = .automatic, reports: Bool = true, seed: UInt64, at location: SourceLocation)
     {
-        engine = Engine(policy, reports: reports)
+        engine = Engine(policy, reportsSteps: reports)
         generator = SplitMix64(seed: seed)
         nodes = (0..<policy.nodeCount).map {
             Node(server: Server(name: "node-\($0)", record: "node-\($0) 1 empty 0", replicas: .init(following: 0)))

@@ -18,7 +18,7 @@ final class NodeTrustTests {
     private func advance(seconds: Int64) { now = now + .seconds(seconds) }
 
     private func inBatch(_ body: (inout Batch) -> Void) {
-        var batch = Batch(context: Context(now: now, policy: policy), reports: true)
+        var batch = Batch(context: Context(now: now, policy: policy))
         batch.context.generator = SystemRandomNumberGenerator()
         body(&batch)
         for case .report(let report) in batch.directives { reports.append(report) }

@@ -53,6 +53,30 @@ struct CredentialTests {
         await redlock.shutdown()
     }
 
+    @Test("A source that fails after it has worked is reported once")
+    func failingSource() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        Self.setPassword("secret", on: cluster.nodes[0])
+        let calls = Locked(0)
+        let (redlock, events) = try Redlock.observed(cluster.urls) { configuration in
+            configuration.credentials = { _ in
+                calls.withLock { $0 += 1 }
+                guard calls.withLock({ $0 }) == 1 else { throw Unexpected() }
+                return .init(user: "app", password: "secret")
+            }
+        }
+        await events.nodesConnected(1)
+        try await eventually("several fetches have failed") {
+            cluster.nodes[0].command("CLIENT", "KILL", "USER", "app")
+            return calls.withLock { $0 } > 3
+        }
+        #expect(
+            events.events.filter { $0.kind == .credentialsFailed }.map { $0.reason?.hasSuffix("Unexpected()") } == [
+                true
+            ])
+        await redlock.shutdown()
+    }
+
     @Test("A request waits for a new token after the old one is refused, even if the first fetch hangs")
     func expiredToken() async throws {
         let cluster = try await startCluster(nodes: 1)

@@ -98,6 +98,7 @@ extension Redlock.Configuration {
         var configuration = Self()
         configuration.nodeTimeout = .seconds(10)
         configuration.connectTimeout = .seconds(10)
+        configuration.logsWarnings = false
         return configuration
     }
 

@@ -1,13 +1,11 @@
-internal import RedlockPlatform
-
 /// A queue of text for a descriptor that may block forever, such as a pipe that nobody reads or a terminal after
 /// Ctrl-S.
 ///
 /// The queue's own thread writes the text, so that the thread that adds a line never waits. Lines that do not fit are
 /// dropped. When the queue has capacity again, the number of dropped lines is printed.
-final class OutputQueue: Sendable {
+package final class OutputQueue: Sendable {
     /// The largest number of bytes that may wait to be written.
-    static let limitBytes = 262_144
+    package static let limitBytes = 262_144
 
     private struct State {
         var waiting: [UInt8] = []
@@ -26,7 +24,7 @@ final class OutputQueue: Sendable {
     ///
     /// - Parameter droppedLine: Returns the line that says how many lines were dropped.
     /// - Throws: ``ThreadError`` if the system refuses a thread.
-    init(to descriptor: Int32, droppedLine: @escaping @Sendable (Int) -> String) throws(ThreadError) {
+    package init(to descriptor: Int32, droppedLine: @escaping @Sendable (Int) -> String) throws(ThreadError) {
         self.descriptor = descriptor
         self.droppedLine = droppedLine
         try startThread("redlock-output") { [self] in writeForever() }
@@ -38,7 +36,7 @@ final class OutputQueue: Sendable {
     /// Adds text that ends with a line break.
     ///
     /// - Parameter isLast: Whether nothing follows. The last text is accepted even if the queue is full.
-    func add(_ text: String, isLast: Bool = false) {
+    package func add(_ text: String, isLast: Bool = false) {
         state.update { state in
             let bytes = text.utf8
             guard isLast || state.waiting.count + state.beingWritten + bytes.count <= Self.limitBytes else {
@@ -53,7 +51,7 @@ final class OutputQueue: Sendable {
     /// Waits until everything is written.
     ///
     /// - Parameter limit: The longest time to wait, in nanoseconds.
-    func flush(atMost limit: Int64) {
+    package func flush(atMost limit: Int64) {
         state.update { reportDropped(&$0) }
         _ = state.wait(atMost: limit) { $0.waiting.isEmpty && $0.beingWritten == 0 ? () : nil }
     }
@@ -81,7 +79,7 @@ final class OutputQueue: Sendable {
     }
 }
 
-enum WriteProblem: Hashable {
+package enum WriteProblem: Hashable, Sendable {
     /// The reader has left.
     case unread
     /// The rest was not written because of this `errno`, such as a full disk.
@@ -89,7 +87,7 @@ enum WriteProblem: Hashable {
 }
 
 /// Writes all bytes, however long that takes.
-func writeBlocking(_ bytes: [UInt8], to descriptor: Int32) -> WriteProblem? {
+package func writeBlocking(_ bytes: [UInt8], to descriptor: Int32) -> WriteProblem? {
     var rest = bytes[...]
     while !rest.isEmpty {
         let count = unsafe rest.withUnsafeBytes { unsafe write(descriptor, $0.baseAddress, $0.count) }
