@@ -108,9 +108,13 @@ final class SentinelLookup: Lookup {
         {
             return primary
         }
+        // An operator tells a new Sentinel about the primary after it has started.
+        guard reply != .null else {
+            let reason = "this Sentinel does not monitor a primary named '\(name.printable)'"
+            throw LinkFailure("\(sentinel): \(reason)", kind: .notReady)
+        }
         let reason =
             switch reply {
-            case .null: "this Sentinel does not monitor a primary named '\(name.printable)'"
             case .error(let text) where text.hasPrefix("ERR unknown"):
                 "this is not a Sentinel; for a server, write redis://"
             case .error(let text) where text.hasPrefix("NOAUTH") || text.hasPrefix("WRONGPASS"):

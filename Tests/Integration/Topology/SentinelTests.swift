@@ -184,6 +184,16 @@ struct SentinelTests {
         try await set.expect("$RUN --node '\(url)?sentinel-user=own&sentinel-password=other' r -- true")
     }
 
+    @Test("A standby waits for Sentinels that do not monitor the primary yet")
+    func unconfigured() async throws {
+        let set = try await LocalSentinels.start()
+        let standby = try set.servers.start(
+            "$RUN --node redis+sentinel://\(set.hosts)/later --forever r -- echo leading")
+        await standby.skip(to: "does not monitor")
+        set.sentinels.onAll("SENTINEL", "MONITOR", "later", "127.0.0.1", "\(set.servers.nodes[0].port)", "2")
+        await standby.expect(exit: 0, ["leading"])
+    }
+
     @Test("A URL with the wrong scheme or primary name for its servers fails with a specific hint")
     func mistakes() async throws {
         let set = try await LocalSentinels.start()
