@@ -150,8 +150,8 @@ extension NodeError {
         case "CROSSSLOT":
             self.init(
                 .other,
-                "this is a proxy that shards keys across servers; fencing needs the address of the cluster itself, and resources "
-                    + "that are locked together need the same `{tag}` (\(text))")
+                "this server shards its keys; give all clients a key prefix with a hash tag, such as '{app}:' (\(text))"
+            )
         // Redis appends the digest and the line of the script, which help no operator.
         default: self.init(.other, text.split(separator: " script: ").prefix(1).joined())
         }

@@ -9,6 +9,18 @@ import Testing
 
 @Suite("redlock admin forget-counters", .throttled(.servers))
 struct ForgetCountersTests {
+    @Test(
+        "A prefix with a hash tag has its own low-water mark, and only a command with that prefix deletes its counters")
+    func hashTag() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        for key in ["{app}:r:fencing", "{app}:r}:fencing"] { cluster.onAll("SET", key, "1700000000000000") }
+        try await cluster.expect("$R admin forget-counters --older-than 30d", saying: "0 deleted")
+        try await cluster.expect("$R admin forget-counters --older-than 30d --key-prefix '{app}:'", saying: "2 deleted")
+        cluster.onAll("SET", "{app}redlock:fencing-low-water-mark", "4000000000000000")
+        try await cluster.expect(
+            "$RUN --key-prefix '{app}:' --fencing r -- printenv REDLOCK_FENCING_TOKEN", saying: "4000000000000001")
+    }
+
     @Test("forget-counters deletes old counters on each node, and the next token is higher on any clock")
     func forgetting() async throws {
         let cluster = try await startCluster(nodes: 3)

@@ -83,12 +83,14 @@ package struct CounterRemoval: Sendable {
     private var deadline: Int64 { BootClock.nanoseconds + Self.stepTimeout.count }
 
     /// Whether the key is the counter of a lock with the prefix: see ``Command/counterKey(of:)``.
+    ///
+    /// A lock whose key has a hash tag that the prefix lacks may belong to a client with another low-water mark, so it does not count.
     private static func isCounter(_ key: [UInt8], of keys: KeySpace) -> Bool {
-        guard !keys.isOnCluster else { return key.starts(with: keys.tag + keys.prefix) }
+        let closingBrace = key.firstIndex(of: UInt8(ascii: "}"))
         let isInBraces =
-            key.starts(with: "{".utf8 + keys.prefix)
-            && key.dropLast(Command.counterSuffix.count).last == UInt8(ascii: "}")
-        return key.starts(with: keys.prefix) || isInBraces
+            key.starts(with: "{".utf8 + keys.prefix) && closingBrace == key.count - Command.counterSuffix.count - 1
+        if isInBraces, !keys.isOnCluster { return true }
+        return key.starts(with: keys.tag + keys.prefix) && HashSlot.tag(of: key) == HashSlot.tag(of: keys.record)
     }
 
     private func forget(

@@ -35,7 +35,7 @@ package struct Finding: Hashable, Sendable {
         // Its speed and its clock.
         case slow, slowForTimeout, busy, clockOff, clockUnclear
         // The permissions of the lock's user.
-        case permissionsMissing, permissionsWanted, otherNames
+        case permissionsMissing, permissionsWanted, otherNames, noFencing
         // Warnings that a SQL or etcd node reports about itself.
         case storeRemark
         // The access of other clients.

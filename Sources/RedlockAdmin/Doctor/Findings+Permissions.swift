@@ -34,6 +34,26 @@ extension NodeFindings {
         return findings
     }
 
+    /// Finds a node that grants plain locks, but refuses the further keys of a fenced lock. Other findings cover other errors.
+    static func fencing(_ server: ServerReport) -> [Finding] {
+        guard let error = server.fencingError,
+            !server.missingPermissions.contains(where: { $0.permission.need == .vote })
+        else { return [] }
+        func finding(_ severity: Finding.Severity, change: String) -> Finding {
+            Finding(
+                severity, code: .noFencing, seen: "the server refuses the keys of a fenced lock (\(error))",
+                risk: "Fenced locks fail, and the library's `lead` never leads.", change: change)
+        }
+        if error.hasPrefix("CROSSSLOT") {
+            let cure =
+                "The server shards its keys. Give all clients a key prefix with a hash tag: --key-prefix '{app}:'"
+            return [finding(.warning, change: cure)]
+        }
+        // An ACL may leave these keys out on purpose.
+        let cure = "If you use these, grant access to the keys `~{PREFIX*` and `~*\(Command.lowWaterMarkKey)`."
+        return error.hasPrefix("NOPERM") ? [finding(.note, change: cure)] : []
+    }
+
     /// The finding for permissions that the user has only for other keys or channels.
     private static func otherNames(_ restricted: [Permission], expected: Expectations) -> Finding {
         guard restricted.contains(where: { $0.need == .vote }) else {

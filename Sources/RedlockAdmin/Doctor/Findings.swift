@@ -19,7 +19,8 @@ package enum NodeFindings {
                 + quarantine(server, expected: expected) + memory(server) + writing(server)
                 + speed(server, expected: expected)
                 + clock(server)
-                + permissions(server, expected: expected) + access(server, host: report.host) + certificates(server)
+                + permissions(server, expected: expected) + fencing(server) + access(server, host: report.host)
+                + certificates(server)
                 + plainPort(server)
         }
         if !report.ignoredOptions.isEmpty {

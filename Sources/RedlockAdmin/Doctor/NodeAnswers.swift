@@ -54,6 +54,8 @@ package struct NodeAnswers: Sendable {
     package var info: [Reply]
     /// The answers to the trials of ``Permission/all``.
     package var permissions: [Reply]
+    /// The answer to a script that declares the keys of a fenced lock, and changes nothing.
+    package var fencing: Reply?
     package var clock: [ClockSample]
     /// Nil for a connection without TLS.
     package var tls: TLSPeer?

@@ -130,6 +130,8 @@ package struct ServerReport: Sendable {
     package var clock: ClockOffset?
     /// The verdicts on the permissions, in the order of ``Permission/all``.
     package var permissions: [PermissionVerdict] = []
+    /// The error for a script with the keys of a fenced lock.
+    package var fencingError: String?
     /// Who may take and delete locks on the node.
     package var access: Access?
     /// The error for a command that sets a key, if it is not about a missing permission.

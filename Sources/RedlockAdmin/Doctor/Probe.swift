@@ -89,11 +89,14 @@ enum Probe {
             let reply = try ask([["TIME"]], connection: &connection)[0]
             samples.append(.init(sentAt: wall, roundTrip: now - sentAt, answer: Answer([reply], to: .clock)))
         }
+        let fencedKeys = [key, Command.counterKey(of: key), keys.lowWaterMark]
+        let fencing = try ask([["EVAL", "return 0", "3"].words + fencedKeys], connection: &connection)[0]
         let permissions = try ask(Permission.all.map { $0.trial(on: key) }, connection: &connection)
         var answers = NodeAnswers(
             answeredAt: answeredAt, facts: facts, info: info, permissions: permissions, clock: samples,
             hasPassword: address.password != nil,
             stranger: address.password == nil ? nil : askAsStranger(address, key: key, until: deadline))
+        answers.fencing = fencing
         answers.tls = connection.tls
         if answers.tls != nil {
             answers.plainPort = try ask([NodeAnswers.plainPortQuestion], connection: &connection)[0]

@@ -21,6 +21,7 @@ extension ServerReport {
         roundTrip = RoundTrip(answers.clock)
         clock = ClockOffset(answers.clock)
         permissions = answers.permissions.map { PermissionVerdict($0) }
+        if case .error(let text) = answers.fencing { fencingError = text }
         refusal = Self.refusal(answers)
         access = Self.access(answers)
         security = Security(answers)

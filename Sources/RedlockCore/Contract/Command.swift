@@ -86,8 +86,7 @@ extension Command {
 
     /// The key of a node's low-water mark: at least as high as every fencing counter that was deleted on the node.
     ///
-    /// There is one low-water mark for all resources, whatever prefix a client puts before their names. Two clients that build
-    /// one key in two ways must find the same low-water mark.
+    /// All resources share it, except that a key prefix with a hash tag has a mark of its own.
     package static let lowWaterMarkKey = "redlock:fencing-low-water-mark"
 
     /// A release as it is sent after this time: what it leaves must not stay for longer because of the delay.

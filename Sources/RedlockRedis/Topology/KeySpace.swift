@@ -33,9 +33,10 @@ package struct KeySpace: Hashable, Sendable {
     package var record: [UInt8] { tag + prefix + NodeRecord.name.utf8 }
     package var slot: Int { HashSlot.of(record) }
 
-    /// The key of the low-water mark of the fencing counters.
+    /// The key of the low-water mark of the fencing counters. If all keys have one hash tag, it has that tag too, because a proxy that looks
+    /// like a single server may shard its keys.
     package var lowWaterMark: [UInt8] {
-        let ownTag = isOnCluster ? HashSlot.tag(of: record).map { [UInt8]("{".utf8) + $0 + "}".utf8 } : nil
+        let ownTag = HashSlot.tag(of: record).map { [UInt8]("{".utf8) + $0 + "}".utf8 }
         return (ownTag ?? []) + Command.lowWaterMarkKey.utf8
     }
 

@@ -43,7 +43,8 @@ struct AnswerTests {
         ]
         for (text, kind) in kinds { #expect(Answer(.error(text), to: .release()) == .failed(kind, text)) }
         for text in ["ASK 1 a:1", "CROSSSLOT Keys in request"] {
-            #expect("\(Answer(.error(text), to: .release()))".contains(text.hasPrefix("ASK") ? "being moved" : "proxy"))
+            #expect(
+                "\(Answer(.error(text), to: .release()))".contains(text.hasPrefix("ASK") ? "being moved" : "{app}:"))
         }
     }
 
