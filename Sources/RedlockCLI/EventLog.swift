@@ -240,6 +240,10 @@ extension EventLog {
         }
     }
 
+    func givingUp(_ run: ScheduledRun, reason: String) {
+        warning("giving up on run '\(run.name.printable)': \(reason)", event: "givesUp")
+    }
+
     /// Prints a warning in all formats.
     func warning(_ message: String, event: String) {
         guard format == .json else {

@@ -69,6 +69,8 @@ struct OnceOptions: Sendable {
         policy.startingDeadline = try arguments.time("starting-deadline", JobPolicy.timeLimits)
     }
 
+    var allowsRetries: Bool { timetable != nil && !isRerun }
+
     /// Says that this start is far from any due time, as when the scheduler has another time zone; nil if it is near one.
     var lateStartWarning: String? {
         guard case .cron(_, let zone) = timetable, let due = run.dueTime, !isRerun else { return nil }

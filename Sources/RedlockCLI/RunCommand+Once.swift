@@ -5,8 +5,7 @@ import RedlockIO
 import RedlockJobs
 import RedlockPlatform
 
-// `redlock run` with `--schedule`, `--every` or `--once`. A scheduled run that fails is retried for as long as `--wait` lasts.
-// A named run gets one attempt, because its caller waits for the result.
+// `redlock run` with `--schedule`, `--every` or `--once`. RunDecisions.swift decides whether to retry, skip or give up.
 
 extension RunCommand {
     /// The environment variables with the name of the run and the number of the attempt.
@@ -25,48 +24,49 @@ extension RunCommand {
             isRerun: once.isRerun,
             policy: once.policy, configuration: redlock.configuration)
         if let warning = once.lateStartWarning { log.warning(warning, event: "lateStart") }
-        let retriesEnd = ContinuousClock.now + options.wait
-        do {
-            while true {
-                switch try await begin(&request, within: retriesEnd - .now, once: once) {
-                case .begun(let attempt, let holder):
-                    let obstacle = options.descriptors.obstacleToRetry
-                    let outcome = try await work(on: attempt, as: holder)
-                    guard once.timetable != nil, !once.isRerun, job.supervisor.startsAgain, case .ran(_, nil) = outcome
-                    else {
-                        return outcome
-                    }
-                    func giveUp(_ reason: String) -> Outcome {
-                        log.warning("giving up on run '\(attempt.run.name)': \(reason)", event: "givesUp")
-                        return outcome
-                    }
-                    guard let pause = request.pause(after: attempt, at: WallClock.microseconds / 1_000) else {
-                        return giveUp("no attempts left before the next run")
-                    }
-                    if let obstacle { return giveUp(obstacle) }
-                    guard .now + pause < retriesEnd else { return giveUp("--wait would expire before the next retry") }
-                    job.prepareNextRun()
-                case .declined(let reason):
-                    try report(reason, for: request.run, once: once)
-                    return .skipped(exitCode: once.succeedsIfSkipped ? 0 : ExitCode.alreadyDone)
+        let waitEnd = ContinuousClock.now + options.wait
+        while true {
+            let start: RunStart<Lease>
+            do {
+                start = try await begin(&request, within: waitEnd - .now, once: once)
+            } catch let error as RedlockError where error.code == .heldByAnother && !once.isRerun {
+                guard try await skipsAfterWait(request, once: once) else { throw error }
+                return .skipped(exitCode: 0)
+            }
+            switch start {
+            case .declined(let reason):
+                try report(reason, for: request.run, once: once)
+                return .skipped(exitCode: once.succeedsIfSkipped ? 0 : ExitCode.alreadyDone)
+            case .begun(let attempt, let holder):
+                let obstacle = options.descriptors.obstacleToRetry
+                let outcome = try await work(on: attempt, as: holder)
+                guard once.allowsRetries, job.supervisor.startsAgain else { return outcome }
+                let failure = FailedAttempt(
+                    pause: request.pause(after: attempt, at: WallClock.microseconds / 1_000), waitLeft: waitEnd - .now,
+                    obstacle: obstacle, hasSurvivors: job.supervisor.hasSurvivors)
+                if let reason = failure.reasonToGiveUp {
+                    log.givingUp(request.run, reason: reason)
+                    return outcome
                 }
+                if case .ran(let end, _?) = outcome { log.warning(end.lossHint, event: "startsAgain") }
+                job.prepareNextRun()
             }
-        } catch let error as RedlockError where error.code == .heldByAnother && !once.isRerun {
-            let status = try await redlock.jobStatus(of: options.resource)
-            let isDone = status?.lastSuccess?.run == request.run.name
-            // The caller of a named run may depend on its result, as a service does on its migration.
-            let isLeftToOthers = once.timetable != nil && status?.running?.run == request.run.name
-            guard isDone || isLeftToOthers else {
-                let reason =
-                    request.timeUntilNextRun == .zero ? "the next run is due" : "the wait for the lock timed out"
-                log.warning(
-                    "giving up on run '\(request.run.name.printable)': it is not done, and \(reason)", event: "givesUp")
-                throw error
-            }
-            guard once.succeedsIfSkipped else { throw error }
-            log.leftToOthers(request.run, of: options.resource, isDone: isDone)
-            return .skipped(exitCode: 0)
         }
+    }
+
+    /// Says what has become of a run whose wait has ended behind another holder. Returns whether to exit with 0.
+    private func skipsAfterWait(_ request: JobRequest, once: OnceOptions) async throws -> Bool {
+        let status = try await redlock.jobStatus(of: options.resource)
+        let wait = ExpiredWait(
+            isScheduled: once.timetable != nil, isDone: status?.lastSuccess?.run == request.run.name,
+            isRunningElsewhere: status?.running?.run == request.run.name,
+            isNextRunDue: request.timeUntilNextRun == .zero)
+        if let reason = wait.reasonToGiveUp {
+            log.givingUp(request.run, reason: reason)
+            return false
+        }
+        if once.succeedsIfSkipped { log.leftToOthers(request.run, of: options.resource, isDone: wait.isDone) }
+        return once.succeedsIfSkipped
     }
 
     /// Waits for the lock, and begins an attempt if one is due. A scheduled run stops waiting when the next one is due, because that has a

@@ -34,6 +34,8 @@ struct Supervisor {
     private(set) var phase = Phase.waiting
     /// The signal that has asked this program to end. The command is not started after that.
     private(set) var stopRequest: Int32?
+    /// Whether processes that the lock has covered were still running at the verdict, because SIGKILL has not ended them.
+    private(set) var hasSurvivors = false
     private var received: Set<Signal> = []
     private var isLockLost = false
     /// How this program ends in place of exit code 0, because it has signalled descendants that outlived the command.
@@ -160,6 +162,7 @@ extension Supervisor {
             stopRequest = fatal.number
         }
         guard needsLock, !hasGivenUpKilling(at: now) else {
+            hasSurvivors = needsLock
             phase = .done(verdict(for: exit))
             return []
         }

@@ -47,11 +47,11 @@ enum Verdict: Hashable, Sendable {
         }
     }
 
-    /// A leader starts again only after a lost lock: systemd or Kubernetes must see every other end. A scheduled run is retried only
-    /// after a failure, because a lost lock may have been broken by an operator.
+    /// A scheduled run is retried after any failed attempt. A leader starts again only after a lost lock: systemd or Kubernetes must see
+    /// every other end.
     func startsAgain(asLeader isLeader: Bool) -> Bool {
         switch self {
-        case .lost: isLeader
+        case .lost: true
         case .failed: !isLeader
         case .succeeded, .interrupted, .unconfirmed, .cutShort: false
         }

@@ -175,6 +175,18 @@ struct OnceTests {
         try await cluster.expect("\(job) -n c -- sh -c '[ $REDLOCK_ATTEMPT = 2 ]'", exits: 1)
     }
 
+    @Test(
+        "One machine retries a scheduled run that has lost its lock, after its processes have ended",
+        arguments: [("--ttl 6s", "redis-cli -u $REDLOCK_NODES DEL r"), ("--max-hold 2s", "true")])
+    func retryAfterLoss(option: String, fault: String) async throws {
+        let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
+        let first = "(trap \"\" TERM; exec sleep 600) & echo $! >worker; \(fault); wait"
+        let program = "if [ $REDLOCK_ATTEMPT = 1 ]; then \(first); else ! kill -0 $(cat worker) && echo alone; fi"
+        let job = "$RUN \(option) --every 366d --wait 1h --retry-delay 1ms r -- sh -c '\(program)' </dev/null"
+        try await cluster.expect("cd \(folder.path); \(job)", saying: "attempt 1 of run", "alone")
+        withExtendedLifetime(folder) {}
+    }
+
     @Test("A manual start of a completed run suggests --rerun, and an on-time start prints nothing")
     func byHand() async throws {
         let cluster = try await startCluster(nodes: 1)

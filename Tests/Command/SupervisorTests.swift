@@ -234,8 +234,8 @@ struct SupervisorTests {
             End(.plain, .exit(0, leaving: .work), .signal(SIGUSR1), is: .cutShort(.signal(SIGUSR1))),
             End(.leader, .signal(SIGHUP), .exit(0), .checked(.daemons), is: .cutShort(.code(143))),
 
-            End(.recorded, .lockLost, .exit(0), is: .lost),
-            End(.recorded, .outOfTime, .death(SIGKILL), is: .lost),
+            End(.recorded, .lockLost, .exit(0), is: .lost, startsAgain: true),
+            End(.recorded, .outOfTime, .death(SIGKILL), is: .lost, startsAgain: true),
             End(.leader, .signal(SIGHUP), .lockLost, .death(SIGTERM), is: .lost, startsAgain: true),
             End(.leader, .lockLost, .exit(0), .checked(.nothing), .signal(SIGHUP), is: .lost, startsAgain: true),
             End(.leader, .lockLost, .signal(SIGTERM), .exit(0), is: .lost),
@@ -244,6 +244,13 @@ struct SupervisorTests {
         let supervisor = Supervisor(end.rules, after: [.started] + end.events + [.checked(.nothing)])
         #expect(supervisor.verdict == end.verdict)
         #expect(supervisor.startsAgain == end.startsAgain)
+    }
+
+    @Test("A process that outlives SIGKILL is a survivor", arguments: [Supervisor.Remains.work, .nothing])
+    func survivors(remains: Supervisor.Remains) {
+        var supervisor = Supervisor(.recorded, after: [.started, .lockLost, .exit(0, leaving: .work)])
+        _ = supervisor.handle(.checked(remains), at: start + grace + Supervisor.killTimeout)
+        #expect(supervisor.verdict == .lost && supervisor.hasSurvivors == (remains == .work))
     }
 
     @Test("A signal that a standby has ignored does not count for the verdict")
