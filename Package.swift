@@ -29,7 +29,7 @@ let etcd = Target.Dependency.target(name: "RedlockEtcd", condition: .when(traits
 let library: [Target] = [
     // The decisions. It imports nothing.
     .target(name: "RedlockCore"),
-    // The C library, and all that differs between operating systems.
+    // The C library, all that differs between operating systems, and the text of settings and messages.
     .target(
         name: "RedlockPlatform", dependencies: [.target(name: "CRedlockLinux", condition: .when(platforms: [.linux]))]),
     // What the links to all stores share: the event loop, addresses and clocks.

@@ -1,4 +1,5 @@
 import RedlockCommandSupport
+import RedlockPlatform
 import RedlockSimulation
 
 /// The lines of a description: those of the file that the command names, and then its options.

@@ -1,5 +1,6 @@
 import RedlockCommandSupport
 internal import RedlockJSON
+internal import RedlockPlatform
 import RedlockSimulation
 
 /// `sweep` and `determinism`: run one description with many seeds, to find bugs.

@@ -5,6 +5,11 @@ internal import RedlockRedis
 extension Redlock {
     /// The settings of a ``Redlock``. The defaults suit nodes up to 150 ms away, and work that takes seconds.
     public struct Configuration: Sendable {
+        /// How long a lock outlives a client that dies, unless a call passes its own `ttl`. Default 30 s; 10 ms (on etcd 5 s) to 24 hours.
+        ///
+        /// A holder survives an outage of the nodes of nine tenths of the TTL, minus 6 s. Long work needs no long TTL, because the lock is renewed.
+        public var ttl = Duration(Settings.defaultTTL)
+
         /// How long a node grants no new locks after a possible data loss. Default: 3 s for requests, and 36 to 66 s for jobs.
         ///
         /// The quarantine begins when the first client detects a restart, a failover or a `FLUSHALL`, and records it
@@ -232,6 +237,7 @@ extension Redlock.Configuration {
     /// - Throws: ``RedlockError`` with the code `invalidArgument`, which names the first value that breaks a rule.
     func checkRanges() throws(RedlockError) {
         let minute = Duration.seconds(60)
+        try check("ttl", value: ttl, in: Self.ttlLimits)
         try check("nodeTimeout", value: nodeTimeout, in: Self.nodeTimeoutLimits)
         try check("connectTimeout", value: connectTimeout, in: .milliseconds(1)...minute)
         try check("retryDelay", value: retryDelay, in: .milliseconds(1)...minute)

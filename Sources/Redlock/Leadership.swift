@@ -36,7 +36,7 @@ extension Redlock {
     ///
     /// - Parameters:
     ///   - resource: The name of the leader lock.
-    ///   - ttl: How long there is no leader after the leader's machine dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
+    ///   - ttl: How long there is no leader after the leader's machine dies: 10 ms (on etcd 5 s) to 24 hours. Default: ``Configuration/ttl``, 30 s.
     ///   - pause: How long this process waits after each of its terms, so that another can lead. Zero to 366 days;
     ///     default 1 s. Up to 50% of jitter is added.
     ///   - isolation: The caller's actor. Keep the default.
@@ -44,7 +44,7 @@ extension Redlock {
     /// - Throws: The error that `body` threw, unless the term was lost; `CancellationError` if the task was cancelled; or
     ///   ``RedlockError`` with the code `accessDenied`, `shutDown`, `alreadyHeld` or `invalidArgument`.
     public func lead(
-        _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL,
+        _ resource: some ResourceConvertible, ttl: Duration? = nil,
         pause: Duration = .seconds(1),
         isolation: isolated (any Actor)? = #isolation,
         _ body: (Term) async throws -> Void

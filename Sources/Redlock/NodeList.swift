@@ -33,10 +33,7 @@ extension Redlock {
     /// During a node replacement, `|` separates the old list from the new one: `a,b,c | a,b,d`. Operators can therefore
     /// replace a service's nodes without changing its code.
     ///
-    /// ```swift
-    /// let nodes = try Redlock.nodes(inList: environment["REDLOCK_NODES"] ?? "", named: "REDLOCK_NODES")
-    /// let redlock = try Redlock(nodes: nodes)
-    /// ```
+    /// ``fromEnvironment(_:)`` reads `REDLOCK_NODES` in this way.
     ///
     /// - Parameters:
     ///   - list: URLs, or hosts from which the caller makes URLs. In a URL, escape a separator in a password: `%2C`

@@ -13,7 +13,7 @@ extension Redlock {
     ///
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
-    ///   - ttl: How long the lock outlives a client that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s. `body` may take longer.
+    ///   - ttl: How long the lock outlives a client that dies: 10 ms (on etcd 5 s) to 24 hours. Default: ``Configuration/ttl``, 30 s. `body` may take longer.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. Zero or less does not wait for a holder.
     ///   - reentrant: Whether `body` runs at once if this task holds the lock already. Default false.
     ///   - isolation: The caller's actor. Keep the default.
@@ -24,7 +24,7 @@ extension Redlock {
     ///   `unavailable` (too few nodes answer), `expired` (they answered too late), `accessDenied`, `alreadyHeld` (by this task) or
     ///   `invalidArgument`, unless `body` itself threw that error for another lock.
     public func withLock<Value>(
-        _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL, waitingUpTo wait: Duration,
+        _ resource: some ResourceConvertible, ttl: Duration? = nil, waitingUpTo wait: Duration,
         reentrant: Bool = false,
         isolation: isolated (any Actor)? = #isolation, _ body: (Lease) async throws -> Value
     ) async throws -> Value {
@@ -39,7 +39,7 @@ extension Redlock {
     /// - Throws: The same errors as `withLock`, except `heldByAnother`. If too few nodes are reachable, the call throws
     ///   instead of returning nil.
     public func withLockIfAvailable<Value>(
-        _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL,
+        _ resource: some ResourceConvertible, ttl: Duration? = nil,
         isolation: isolated (any Actor)? = #isolation,
         _ body: (Lease) async throws -> Value
     ) async throws -> Value? {
@@ -49,7 +49,7 @@ extension Redlock {
     /// Runs `body` once, without a fencing token: see ``once(_:_:run:ttl:waitingUpTo:rememberedFor:rerun:policy:isolation:_:)``.
     @discardableResult
     public func once<Value>(
-        _ resource: some ResourceConvertible, run: ScheduledRun, ttl: Duration = Redlock.defaultTTL,
+        _ resource: some ResourceConvertible, run: ScheduledRun, ttl: Duration? = nil,
         waitingUpTo wait: Duration = .zero,
         rememberedFor memory: Duration? = nil, rerun: Bool = false, policy: JobPolicy = JobPolicy(),
         isolation: isolated (any Actor)? = #isolation,
@@ -63,7 +63,7 @@ extension Redlock {
 
     /// Runs `body` on a schedule, without a fencing token: see ``runOnSchedule(_:_:_:ttl:policy:isolation:_:)``.
     public func runOnSchedule(
-        _ resource: some ResourceConvertible, _ schedule: Schedule, ttl: Duration = Redlock.defaultTTL,
+        _ resource: some ResourceConvertible, _ schedule: Schedule, ttl: Duration? = nil,
         policy: JobPolicy = JobPolicy(), isolation: isolated (any Actor)? = #isolation,
         _ body: (JobRun<Lease>) async throws -> Void
     ) async throws {

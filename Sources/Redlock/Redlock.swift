@@ -24,9 +24,6 @@ internal import RedlockRedis
 /// The algorithm is from the Redis documentation, "Distributed locks with Redis". The nodes must be independent of
 /// each other. A primary with its replicas, a set of Sentinels or a whole cluster is one node. With one node, it is the plain lock on a single server.
 public final class Redlock: Sendable {
-    /// The default TTL of a lock: 30 s. With this TTL, a lease survives a node outage of about 20 s.
-    public static let defaultTTL = Duration(Settings.defaultTTL)
-
     /// The settings that the instance was created with.
     public let configuration: Configuration
     /// The endpoints of the nodes, in the order given; without users and passwords. A node that is in both lists appears once.
@@ -183,7 +180,7 @@ extension Redlock {
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
     ///   - kind: The kind of lock, such as `.fenced` or `.shared`.
-    ///   - ttl: How long the lock outlives a client that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
+    ///   - ttl: How long the lock outlives a client that dies: 10 ms (on etcd 5 s) to 24 hours. Default: ``Configuration/ttl``, 30 s.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. Zero does not wait
     ///     for a holder, and neither does a negative time. Split votes are retried even after this time, at most ten times and for 5 s.
     ///   - reentrant: What happens if the calling task is in the body of another call for this lock. If true, `body` runs at once under
@@ -195,7 +192,7 @@ extension Redlock {
     /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled before it had the lock; or ``RedlockError`` with
     ///   the code `heldByAnother`, `alreadyHeld`, `unavailable`, `accessDenied`, `expired`, `lost`, `shutDown` or `invalidArgument`.
     public func withLock<Held, Value>(
-        _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration = Redlock.defaultTTL,
+        _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration? = nil,
         waitingUpTo wait: Duration, reentrant: Bool = false, isolation: isolated (any Actor)? = #isolation,
         _ body: (Held) async throws -> Value
     ) async throws -> Value {
@@ -220,7 +217,7 @@ extension Redlock {
     /// - Throws: The same errors as `withLock`, except `heldByAnother`. If too few nodes are reachable, the call throws
     ///   instead of returning nil.
     public func withLockIfAvailable<Held, Value>(
-        _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration = Redlock.defaultTTL,
+        _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration? = nil,
         isolation: isolated (any Actor)? = #isolation, _ body: (Held) async throws -> Value
     ) async throws -> Value? {
         var hasBegun = false
@@ -241,13 +238,13 @@ extension Redlock {
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
     ///   - kind: The kind of lock. Default: exclusive, without a fencing token.
-    ///   - ttl: How long the lock lasts unless it is renewed: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
+    ///   - ttl: How long the lock lasts unless it is renewed: 10 ms (on etcd 5 s) to 24 hours. Default: ``Configuration/ttl``, 30 s.
     ///   - wait: As in ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///   - autoRenew: Whether the lease is renewed after a third of its TTL, and at least every 5 s. Default true. Otherwise call ``Lease/extend(ttl:)``.
     /// - Throws: `CancellationError`; or ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `shutDown`,
     ///   `accessDenied` or `invalidArgument`.
     public func acquire<Held>(
-        _ resource: some ResourceConvertible, _ kind: LockKind<Held> = .exclusive, ttl: Duration = Redlock.defaultTTL,
+        _ resource: some ResourceConvertible, _ kind: LockKind<Held> = .exclusive, ttl: Duration? = nil,
         waitingUpTo wait: Duration, autoRenew: Bool = true
     ) async throws -> Held {
         let resource = resource.lockResource
@@ -268,7 +265,7 @@ extension Redlock {
     /// - Throws: The same errors as `acquire`, except `heldByAnother`. If too few nodes are reachable, the call throws
     ///   instead of returning nil.
     public func tryAcquire<Held>(
-        _ resource: some ResourceConvertible, _ kind: LockKind<Held> = .exclusive, ttl: Duration = Redlock.defaultTTL,
+        _ resource: some ResourceConvertible, _ kind: LockKind<Held> = .exclusive, ttl: Duration? = nil,
         autoRenew: Bool = true
     ) async throws -> Held? {
         do {
@@ -282,9 +279,10 @@ extension Redlock {
     ///
     /// If the work must not begin on such a lease, the caller checks the lease and calls ``giveUp(_:until:)``.
     package func acquire<Held>(
-        _ resource: Resource, _ kind: LockKind<Held> = .exclusive, ttl: Duration, until deadline: Instant,
+        _ resource: Resource, _ kind: LockKind<Held> = .exclusive, ttl: Duration?, until deadline: Instant,
         renewal: AutoRenewal
     ) async throws -> Held {
+        let ttl = ttl ?? configuration.ttl
         let details = try makeRequest(for: resource, kind: kind, ttl: ttl, until: deadline, renewal: renewal)
         let driver = try driver(for: details, of: resource)
         try WaitScope.check()

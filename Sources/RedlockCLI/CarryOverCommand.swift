@@ -27,9 +27,7 @@ enum CarryOverCommand {
 
     @MainThread
     private static func run(_ arguments: Arguments) async throws -> Int32 {
-        var configuration = Redlock.Configuration()
-        configuration.quarantine = try ClientOptions.quarantine(arguments)
-        let recovery = Duration(configuration.quarantineTimes.recovery)
+        let recovery = Duration(try NodeOptions.configuration(arguments).quarantineTimes.recovery)
         return try await ReadOnlyClient.using(arguments) { readOnlyClient in
             let old = readOnlyClient.nodes.lists.first ?? NodeSet(first: readOnlyClient.nodes.addresses.count)
             let named = arguments.operands

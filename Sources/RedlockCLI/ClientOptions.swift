@@ -25,38 +25,11 @@ enum ClientOptions {
     static let forever = Duration.seconds(262_800 * 3_600)
 
     static func configuration(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration {
-        var configuration = Redlock.Configuration()
+        var configuration = try NodeOptions.configuration(arguments)
         configuration.automaticQuarantine.request = configuration.automaticQuarantine.job
         configuration.workload = .job
-        configuration.logsWarnings = false
-        if let time = try arguments.time("node-timeout", Redlock.Configuration.nodeTimeoutLimits) {
-            configuration.nodeTimeout = time
-        }
-        if let time = try arguments.time("connect-timeout", Redlock.Configuration.nodeTimeoutLimits) {
-            configuration.connectTimeout = time
-        }
-        configuration.tls = try NodeOptions.tls(arguments)
-        configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []
-        configuration.partitions = try NodeOptions.keySpaces(arguments).count
-        configuration.quarantine = try quarantine(arguments)
         configuration.holder = arguments.value("holder").map { .process(adding: $0) } ?? .process
         return configuration
-    }
-
-    static func quarantine(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration.Quarantine {
-        guard let word = arguments.value("quarantine") else { return .automatic }
-        guard word != "off" else { return .off }
-        guard let length = try? arguments.time("quarantine", Redlock.Configuration.quarantineLimits) else {
-            throw UsageError(
-                "\(arguments.source(of: "quarantine")) is '\(word.withoutCredentials)'; it must be off, or a time from 1s to 25h"
-            )
-        }
-        return .fixed(length)
-    }
-
-    /// The TTL of a new lock.
-    static func ttl(_ arguments: Arguments) throws(UsageError) -> Duration {
-        try arguments.time("ttl", Redlock.Configuration.ttlLimits) ?? Redlock.defaultTTL
     }
 
     /// How long to wait for a lock. The default outlasts a dead holder with this TTL or the default one.
@@ -66,6 +39,6 @@ enum ClientOptions {
         }
         if arguments.value("wait") == "forever" { return forever }
         return arguments.has("nonblock")
-            ? .zero : try arguments.time("wait") ?? max(ttl, Redlock.defaultTTL) + .seconds(5)
+            ? .zero : try arguments.time("wait") ?? max(ttl, Redlock.Configuration().ttl) + .seconds(5)
     }
 }

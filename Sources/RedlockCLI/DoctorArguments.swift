@@ -24,14 +24,11 @@ struct DoctorArguments: Sendable {
 
     init(_ arguments: Arguments) throws(UsageError) {
         _ = try arguments.words(atMost: 0)
-        var clients = Redlock.Configuration()
-        clients.quarantine = try ClientOptions.quarantine(arguments)
-        clients.nodeTimeout =
-            try arguments.time("node-timeout", Redlock.Configuration.nodeTimeoutLimits) ?? clients.nodeTimeout
+        let clients = try NodeOptions.configuration(arguments)
         // A wrong node list is reported later, so that it hides no wrong option.
         let stores = try? NodeOptions.addresses(arguments).map(\.store.capabilities)
         var expected = Expectations()
-        expected.ttl = Nanoseconds(try ClientOptions.ttl(arguments))
+        expected.ttl = Nanoseconds(clients.ttl)
         var settings = clients.settings
         settings.quarantineTimes = settings.quarantineTimes.raised(for: .job.outlasting(expected.ttl))
         expected.policy = Policy(settings, stores: stores ?? [.redis])
@@ -46,11 +43,10 @@ struct DoctorArguments: Sendable {
         self.expected = expected
         asJSON = arguments.has("json")
         let list = try NodeOptions.list(arguments)
-        let tls = try NodeOptions.tls(arguments)
         let keySpaces = try NodeOptions.keySpaces(arguments)
         do {
             examination = try Examination(
-                list.urls, replacing: list.oldURLs, tls: tls.settings, key: key.bytes, keySpaces: keySpaces,
+                list.urls, replacing: list.oldURLs, tls: clients.tls.settings, key: key.bytes, keySpaces: keySpaces,
                 timeout: expected.timeout,
                 makeLinks: {
                     StoreLinks.make(to: $0, loop: $1, identity: .anonymous, isReadOnlyClient: true)

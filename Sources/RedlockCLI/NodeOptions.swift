@@ -10,7 +10,7 @@ enum NodeOptions {
 
     /// The settings that say where the locks are.
     static let options = [
-        Option("config", value: .input("FILE"), help: "read the variables below from FILE (\(Arguments.usualFile))")
+        Option("config", value: .input("FILE"), help: "read the variables below from FILE (\(Variables.usualFile))")
             .orVariable(
                 "REDLOCK_CONFIG"),
         Option("node", value: .text("URL"), help: "a node; repeat for each node").orVariable(
@@ -29,24 +29,17 @@ enum NodeOptions {
     ].under(heading)
     static let heading = "Settings that all clients share"
 
-    /// The TLS files for all nodes.
-    static func tls(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration.TLS {
-        var tls = Redlock.Configuration.TLS()
-        tls.authorities = arguments.value("tls-ca")
-        tls.certificate = arguments.value("tls-cert")
-        tls.key = arguments.value("tls-key")
-        guard (tls.certificate == nil) == (tls.key == nil) else {
-            throw UsageError("--tls-cert and --tls-key must be used together")
-        }
-        return tls
+    /// The settings of a client, as far as the subcommand has options for them.
+    static func configuration(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration {
+        var configuration = Redlock.Configuration()
+        configuration.logsWarnings = false
+        do { try configuration.apply { arguments.setting($0.rawValue) } } catch { throw UsageError(error.description) }
+        return configuration
     }
 
     /// The keys of each partition, by `--key-prefix` and `--partitions`.
     static func keySpaces(_ arguments: Arguments) throws(UsageError) -> [KeySpace] {
-        var configuration = Redlock.Configuration()
-        configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []
-        configuration.partitions = try arguments.number("partitions", Partition.counts, otherwise: 1)
-        do { try configuration.checkPartitions() } catch { throw UsageError(error.message) }
+        let configuration = try configuration(arguments)
         return Partition.all(configuration.partitions).map {
             KeySpace(prefix: configuration.keyPrefixBytes, partition: $0)
         }
@@ -56,7 +49,7 @@ enum NodeOptions {
         let nodes = try given(arguments)
         guard nodes != Redlock.NodeList([]) else {
             throw UsageError(
-                "no nodes: pass --node redis://host:port for each node, or set REDLOCK_NODES in the environment or in \(Arguments.usualFile)"
+                "no nodes: pass --node redis://host:port for each node, or set REDLOCK_NODES in the environment or in \(Variables.usualFile)"
             )
         }
         return nodes
@@ -65,7 +58,8 @@ enum NodeOptions {
     static func addresses(_ arguments: Arguments) throws -> [NodeAddress] {
         do {
             let nodes = try list(arguments)
-            return try NodeLists(nodes.urls, replacing: nodes.oldURLs, tls: try tls(arguments).settings).addresses
+            return try NodeLists(nodes.urls, replacing: nodes.oldURLs, tls: try configuration(arguments).tls.settings)
+                .addresses
         } catch let error as NodeAddress.ParseError {
             throw UsageError("\(error)")
         }

@@ -25,15 +25,12 @@ struct ReadOnlyClient {
     private let keySpaces: [KeySpace]
 
     private init(_ arguments: Arguments) throws {
-        var configuration = Redlock.Configuration()
-        configuration.nodeTimeout = try arguments.time("node-timeout", Self.timeoutLimits) ?? .seconds(3)
-        configuration.connectTimeout = configuration.nodeTimeout
-        configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []
+        let timeout = try arguments.time("node-timeout", Self.timeoutLimits) ?? .seconds(3)
+        var configuration = try NodeOptions.configuration(arguments)
+        configuration.nodeTimeout = timeout
+        configuration.connectTimeout = timeout
         keySpaces = try NodeOptions.keySpaces(arguments)
-        configuration.partitions = keySpaces.count
         configuration.isReadOnly = true
-        configuration.logsWarnings = false
-        configuration.tls = try NodeOptions.tls(arguments)
         // A key that it copies must not name it as the holder.
         configuration.holder = .anonymous
         // This client is granted no lease, so it needs neither clock checks nor a quarantine.

@@ -96,7 +96,7 @@ struct RunOptions: Sendable {
 
     init(_ arguments: Arguments) throws(UsageError) {
         configuration = try ClientOptions.configuration(arguments)
-        ttl = try ClientOptions.ttl(arguments)
+        ttl = configuration.ttl
         let isForever = arguments.has("forever")
         minimumHold = try arguments.time("at-least", Self.holdLimits)
         sharing = try Self.sharing(arguments)

@@ -65,7 +65,7 @@ enum TicketCommands {
         }
         var configuration = try ClientOptions.configuration(arguments)
         configuration.fencing = arguments.has("fencing")
-        let ttl = try arguments.time("ttl", Redlock.Configuration.ttlLimits) ?? defaultTTL
+        let ttl = arguments.has("ttl") ? configuration.ttl : defaultTTL
         let wait = try ClientOptions.wait(arguments, ttl: ttl)
         let conflict = Int32(
             try arguments.number("conflict-exit-code", 0...255, otherwise: Int(ExitCode.heldByAnother)))

@@ -1,4 +1,5 @@
 internal import RedlockIO
+package import RedlockPlatform
 
 /// An error in the arguments, with the correct usage.
 package struct UsageError: Error, CustomStringConvertible {
@@ -156,28 +157,28 @@ package struct Arguments: Sendable {
 // MARK: - Defaults
 
 extension Arguments {
-    /// The file of settings unless `--config` names another.
-    package static let usualFile = "/etc/redlock.conf"
-
     /// Gives the options that are missing the values of their variables.
     ///
     /// - Parameter known: The variables of all subcommands. Any other in the file is a mistake, and must not go unnoticed.
     mutating func addDefaults(known: Set<String>) throws(UsageError) {
-        guard let config = declared.first(where: { $0.name == "config" }) else { return }
-        let path = (bytes("config") ?? config.variable.flatMap(Settings.ofEnvironment)).map {
-            String(decoding: $0, as: UTF8.self)
+        guard declared.contains(where: { $0.name == "config" }) else { return }
+        let settings: Variables
+        do { settings = try Variables(file: value("config"), known: known) } catch {
+            throw UsageError(error.description)
         }
-        let settings = try Settings(file: path ?? Self.usualFile, isNeeded: path != nil, for: declared)
-        if let unknown = settings.names.first(where: { !known.contains($0) }) {
-            throw UsageError(
-                "\(unknown) in \((path ?? Self.usualFile).withoutCredentials) is not a known setting; expected \(known.sorted().alternatives)"
+        let isExposed = declared.contains { option in
+            option.variable.flatMap(settings.publicValue).map(option.hasPassword) ?? false
+        }
+        if isExposed {
+            Console.complain(
+                "redlock: every user can read the credentials in \(settings.fileName); set the file's group to the one your jobs run as, and use chmod 640"
             )
         }
         for option in declared where !has(option.name) {
             guard let variable = option.variable, let value = settings[variable] else { continue }
             variables[option.name] = variable
             var rest: ArraySlice<[UInt8]> = []
-            try record(option, spelling: variable, attached: value[...], words: &rest)
+            try record(option, spelling: variable, attached: value.bytes[...], words: &rest)
         }
     }
 
@@ -204,30 +205,20 @@ extension Arguments {
         return found.filter { $0.name == name }.map(\.value)
     }
 
-    package func number(_ name: String, _ range: ClosedRange<Int>, otherwise: Int) throws(UsageError) -> Int {
-        guard let text = value(name) else { return otherwise }
-        guard let number = Int(text), range.contains(number) else {
-            throw UsageError(
-                "\(source(of: name)) is '\(text.withoutCredentials)'; it must be a number from \(range.lowerBound) to \(range.upperBound)"
-            )
-        }
-        return number
+    /// The value with its source; nil if it is not given, or if the subcommand has no such option.
+    package func setting(_ name: String) -> SettingText? {
+        found.last { $0.name == name }.map { SettingText($0.value, source: source(of: name)) }
     }
 
-    /// A number of seconds, or a number with a unit: `500ms`, `10s`, `1.5m`, `2h`. At most about thirty years.
+    package func number(_ name: String, _ range: ClosedRange<Int>, otherwise: Int) throws(UsageError) -> Int {
+        guard has(name) else { return otherwise }
+        do { return try setting(name)?.number(in: range) ?? otherwise } catch { throw UsageError(error.description) }
+    }
+
+    /// See ``SettingText/time(in:)``.
     package func time(_ name: String, _ range: ClosedRange<Duration>? = nil) throws(UsageError) -> Duration? {
-        guard let text = value(name) else { return nil }
-        guard let time = Duration(argument: text) else {
-            throw UsageError(
-                "\(source(of: name)) '\(text.withoutCredentials)' is not a valid duration; use seconds, or a number with a unit, as in 500ms, 1.5m, 2h"
-            )
-        }
-        if let range, !range.contains(time) {
-            throw UsageError(
-                "\(source(of: name)) is \(text.withoutCredentials); it must be from \(range.lowerBound.argument) to \(range.upperBound.argument)"
-            )
-        }
-        return time
+        guard has(name) else { return nil }
+        do { return try setting(name)?.time(in: range) } catch { throw UsageError(error.description) }
     }
 
     /// The operands as text. Throws if there are more than the limit.
@@ -250,54 +241,5 @@ extension Arguments {
                 if let problem { throw UsageError("--\(option.name) cannot be written: \(problem)") }
             }
         }
-    }
-}
-
-extension Duration {
-    /// A unit in an argument. The cases are in the order of their lengths, and `ms` is before `s` because `s` is a
-    /// suffix of it.
-    package enum Unit: String, CaseIterable, Sendable {
-        case milliseconds = "ms"
-        case seconds = "s"
-        case minutes = "m"
-        case hours = "h"
-        case days = "d"
-
-        var length: Duration {
-            switch self {
-            case .milliseconds: .milliseconds(1)
-            case .seconds: .seconds(1)
-            case .minutes: .seconds(60)
-            case .hours: .seconds(3_600)
-            case .days: .seconds(86_400)
-            }
-        }
-    }
-
-    /// Creates a duration from an argument such as `500ms`; nil if the text is none.
-    package init?(argument text: String) {
-        let named = Unit.allCases.first { text.hasSuffix($0.rawValue) }
-        let unit = named ?? .seconds
-        let number = text.dropLast(named?.rawValue.count ?? 0)
-        guard let value = Double(number), number.allSatisfy({ $0.isNumber || $0 == "." }) else { return nil }
-        let seconds = value * (unit.length / .seconds(1))
-        // Beyond this, the number of nanoseconds would overflow.
-        guard seconds <= 1e9 else { return nil }
-        self = .nanoseconds(Int64((seconds * 1e9).rounded()))
-    }
-
-    /// The duration as an argument: a whole number of the largest unit up to hours that fits, otherwise rounded to
-    /// milliseconds.
-    package var argument: String {
-        let unit =
-            Unit.allCases.last { $0 != .days && attoseconds.isMultiple(of: $0.length.attoseconds) } ?? .milliseconds
-        return self == .zero ? "0s" : "\(Int((self / unit.length).rounded()))\(unit.rawValue)"
-    }
-}
-
-extension [String] {
-    /// `a`, `a or b`, `a, b or c`.
-    package var alternatives: String {
-        count < 2 ? joined() : dropLast().joined(separator: ", ") + " or " + last!
     }
 }

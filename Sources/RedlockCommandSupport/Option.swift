@@ -84,7 +84,7 @@ package struct Option: Sendable {
         return option
     }
 
-    /// The same option, with a default from the ``Settings``.
+    /// The same option, with a default from the ``Variables``.
     package func orVariable(_ variable: String, hasPassword: @escaping @Sendable (String) -> Bool = { _ in false })
         -> Option
     {

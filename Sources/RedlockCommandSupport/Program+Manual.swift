@@ -1,3 +1,5 @@
+internal import RedlockPlatform
+
 extension Program {
     /// Prints the source of manual pages. It is for whoever installs the program, so the overview leaves it out.
     var manualSubcommand: Subcommand {

@@ -1,3 +1,5 @@
+internal import RedlockPlatform
+
 /// A program with subcommands. It finds the requested subcommand, and has the parts that all share: help, version,
 /// completion, and errors about arguments.
 package struct Program: Sendable {

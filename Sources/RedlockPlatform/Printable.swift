@@ -28,6 +28,17 @@ extension StringProtocol {
         let head = String(String.UnicodeScalarView(unicodeScalars.prefix(limit)))
         return head.printable + (head.utf8.count < utf8.count ? "…" : "")
     }
+
+    /// The word as an error shows it: on one line, and without credentials. Any word may be a URL with a password.
+    package var withoutCredentials: String {
+        // Credentials follow a scheme or an equals sign, or stand before an @.
+        let bytes = Array(utf8)
+        let end = ["://", "="].compactMap { bytes.firstRange(of: $0.utf8)?.upperBound }.min() ?? bytes.count
+        let head = String(decoding: bytes[..<end], as: UTF8.self)
+        let isScheme = head.hasSuffix("://") && !head.utf8.dropLast(3).contains(where: ":@".utf8.contains)
+        guard isScheme || !bytes.contains(UInt8(ascii: "@")) else { return "…" }
+        return head.excerpt() + (end < bytes.count ? "…" : "")
+    }
 }
 
 extension Unicode.Scalar {
@@ -38,5 +49,12 @@ extension Unicode.Scalar {
         case .control, .lineSeparator, .paragraphSeparator: return false
         default: return !properties.isBidiControl && !properties.isNoncharacterCodePoint
         }
+    }
+}
+
+extension [String] {
+    /// `a`, `a or b`, `a, b or c`.
+    package var alternatives: String {
+        count < 2 ? joined() : dropLast().joined(separator: ", ") + " or " + last!
     }
 }

@@ -1,4 +1,5 @@
 import RedlockCommandSupport
+import RedlockPlatform
 
 /// The arguments of `redlock-bench`.
 struct BenchArguments: Sendable {

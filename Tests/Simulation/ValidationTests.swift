@@ -42,7 +42,7 @@ struct ValidationTests {
         let options = schedule.options
         let simulated = Redlock.Configuration(schedule, client: 0)
         #expect(String(reflecting: simulated) == String(reflecting: Redlock.Configuration()))
-        #expect(.nanoseconds(options.ttl) == Redlock.defaultTTL)
+        #expect(.nanoseconds(options.ttl) == Redlock.Configuration().ttl)
         #expect(options.hasDefaultSettings, "profiles have the same defaults")
     }
 

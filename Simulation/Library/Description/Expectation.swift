@@ -1,4 +1,5 @@
 import RedlockCommandSupport
+import RedlockPlatform
 
 /// An `expect` line: something that must be true of a run's outcome.
 package struct Expectation: Sendable {

@@ -1,4 +1,5 @@
 import RedlockCommandSupport
+import RedlockPlatform
 
 /// A fault as its user writes it: `TIME VERB node|zone|client WHICH [PARAMETER VALUE]...`. ``FaultSyntax`` has the verbs.
 package struct FaultDescription: Sendable {

@@ -1,4 +1,5 @@
 package import RedlockCommandSupport
+internal import RedlockPlatform
 
 /// A run as its user describes it: lines of a name and a value, from options or from a file.
 ///

@@ -1,4 +1,5 @@
 import RedlockCommandSupport
+import RedlockPlatform
 
 // The maintainers' settings. With them, a file can say all that a profile can draw. ``SimulationOptions`` explains each one.
 

@@ -1,4 +1,5 @@
 import RedlockCommandSupport
+import RedlockPlatform
 
 /// A value as the user wrote it. Each way to read it throws a `UsageError` that names the setting and says what would work.
 package struct SettingValue: Sendable {

@@ -1,4 +1,5 @@
 import RedlockCommandSupport
+import RedlockPlatform
 
 /// A step of a script as its user writes it: `TIME client N VERB [PARAMETER VALUE]...`.
 struct StepDescription: Sendable {

@@ -1,4 +1,5 @@
 import RedlockCommandSupport
+import RedlockPlatform
 
 /// One fault on a single node, at growing sizes.
 ///

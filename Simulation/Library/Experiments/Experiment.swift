@@ -1,4 +1,5 @@
 import RedlockCommandSupport
+import RedlockPlatform
 
 /// A description that is run with many seeds, for each combination of the values on up to two axes.
 ///

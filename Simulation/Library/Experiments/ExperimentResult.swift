@@ -1,4 +1,5 @@
 import RedlockCommandSupport
+import RedlockPlatform
 
 /// The samples of an experiment, as a table for a terminal and as CSV.
 package struct ExperimentResult: Sendable {

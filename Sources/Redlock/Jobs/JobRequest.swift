@@ -17,13 +17,15 @@ package struct JobRequest: Sendable {
 
     /// - Throws: ``RedlockError`` with the code `invalidArgument`.
     package init(
-        _ resource: Resource, run: ScheduledRun, of timetable: Timetable? = nil, ttl: Duration, memory: Duration? = nil,
+        _ resource: Resource, run: ScheduledRun, of timetable: Timetable? = nil, ttl: Duration?,
+        memory: Duration? = nil,
         isRerun: Bool = false,
         policy: JobPolicy, configuration: Redlock.Configuration
     ) throws(RedlockError) {
         func invalid(_ problem: String) -> RedlockError { RedlockError(.invalidArgument, problem, resource: resource) }
         key = try configuration.key(of: resource)
-        try configuration.checkTTL(ttl, of: resource)
+        self.ttl = ttl ?? configuration.ttl
+        try configuration.checkTTL(self.ttl, of: resource)
         if let problem = policy.problem { throw invalid(problem) }
         if let memory, !JobPolicy.timeLimits.contains(memory) {
             throw invalid("the run's retention time is \(memory); it must be from 1 second to 366 days")
@@ -38,7 +40,6 @@ package struct JobRequest: Sendable {
             )
         }
         self.resource = resource
-        self.ttl = ttl
         self.timetable = timetable
         timeLimit = policy.timeLimit
         rules = RunRequest(

@@ -20,7 +20,7 @@ extension Redlock {
     ///   - resource: The name of the job: at most 512 bytes with the key prefix.
     ///   - kind: `.exclusive` or `.fenced`.
     ///   - run: The run to perform.
-    ///   - ttl: How long the lock outlives a process that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
+    ///   - ttl: How long the lock outlives a process that dies: 10 ms (on etcd 5 s) to 24 hours. Default: ``Configuration/ttl``, 30 s.
     ///   - wait: How long to wait while another process holds the lock, to take over if it fails. Default zero.
     ///   - memory: How long the nodes remember the run after its last attempt: 1 s to 366 days. By default, a named run is
     ///     remembered forever, in a key of about 1 kB. A scheduled run is always remembered until the next one is due, and the job's
@@ -37,7 +37,7 @@ extension Redlock {
     @discardableResult
     public func once<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, run: ScheduledRun,
-        ttl: Duration = Redlock.defaultTTL, waitingUpTo wait: Duration = .zero,
+        ttl: Duration? = nil, waitingUpTo wait: Duration = .zero,
         rememberedFor memory: Duration? = nil, rerun: Bool = false, policy: JobPolicy = JobPolicy(),
         isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<Held>) async throws -> Value
     ) async throws -> Value? {

@@ -28,14 +28,14 @@ extension Redlock {
     ///   - resource: The name of the job, and of its lock: at most 512 bytes with the key prefix.
     ///   - schedule: When the job is due.
     ///   - kind: `.exclusive` or `.fenced`.
-    ///   - ttl: How long the job is blocked by a process that dies: 10 ms (on etcd 5 s) to 24 hours. Default 30 s.
+    ///   - ttl: How long the job is blocked by a process that dies: 10 ms (on etcd 5 s) to 24 hours. Default: ``Configuration/ttl``, 30 s.
     ///   - policy: The retry policy and time limits.
     ///   - isolation: The caller's actor. Keep the default.
     ///   - body: The work. It must respond to cancellation. The first 200 bytes of the description of its error are stored on the nodes.
     /// - Throws: `CancellationError`; or ``RedlockError`` with the code `accessDenied`, `shutDown`, `alreadyHeld` or `invalidArgument`.
     public func runOnSchedule<Held>(
         _ resource: some ResourceConvertible, _ schedule: Schedule, _ kind: LockKind<Held>,
-        ttl: Duration = Redlock.defaultTTL, policy: JobPolicy = JobPolicy(),
+        ttl: Duration? = nil, policy: JobPolicy = JobPolicy(),
         isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<Held>) async throws -> Void
     ) async throws {
         let timetable = schedule.timetable

@@ -48,9 +48,8 @@ struct Reporter {
             ProcessInfo.processInfo.environment, Logger(label: "reporter"), PrometheusText()
         )
         MetricsSystem.bootstrap(metrics)
-        let nodes = try Redlock.nodes(inList: environment["REDLOCK_NODES"] ?? "", named: "REDLOCK_NODES")
         let interval = environment["REPORT_INTERVAL_S"].flatMap { Int($0) } ?? 60
-        let redlock = try Redlock(nodes: nodes)
+        let redlock = try Redlock.fromEnvironment()
         // Services shut down in reverse order.
         let services: [any Service] = [
             ProbeService(port: environment["PORT"].flatMap { UInt16($0) } ?? 8_080, redlock: redlock, metrics: metrics),

@@ -1,0 +1,63 @@
+import RedlockCore
+import RedlockIO
+import RedlockPlatform
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@testable import Redlock
+@testable import RedlockIntegrationSupport
+
+@Suite("Warnings of a program that reads no events", .timeLimit(.minutes(3)), .throttled(.servers))
+struct WarningLogTests {
+    private func event(_ kind: Redlock.Event.Kind, _ reason: String) -> Redlock.Event {
+        var event = Redlock.Event(kind: kind)
+        event.reason = reason
+        return event
+    }
+
+    private func lines(of output: UnreadOutput, through last: String) async -> [String] {
+        await onOwnThread { output.readBlocking { $0.hasSuffix(last + "\n") } }.split(separator: "\n").map(String.init)
+    }
+
+    @Test("A failed job is written to standard error before the exit, unless the program reads events")
+    func failedJob() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let worker = "REDLOCK_KEY_PREFIX=app: \(quoted(Programs.worker)) fail"
+        try await cluster.expect(
+            "\(worker) quietly >/dev/null", saying: "redlock: error: run failed 'quietly'", "Jammed")
+        #expect(cluster.hasKey("app:quietly:redlock-job"))
+        #expect(try await cluster.expect("\(worker) observed").isEmpty)
+        try await cluster.expect("\(worker) closed 2>&-")
+    }
+
+    @Test("In a minute, a line is not repeated, and each kind has ten lines at most")
+    func flood() async throws {
+        let (output, time) = (try UnreadOutput(), ManualTime())
+        let log = WarningLog(to: output.end, time: .manual(time))
+        log.write(event(.nodeConnected, "no warning"))
+        for number in 0..<100 { for _ in 0..<2 { log.write(event(.refused, "\(number)")) } }
+        log.write(event(.nodeStalled, "two\nlines"))
+        await time.advance(by: WarningLog.period.count)
+        log.write(event(.refused, "0"))
+        log.write(event(.lost, "end"))
+        let lines = await lines(of: output, through: "end")
+        #expect(lines.count == WarningLog.linesPerKind + 3)
+        #expect(lines.first == "redlock: error: refused: 0")
+        #expect(
+            lines.suffix(3).dropLast() == [
+                #"redlock: warning: node stalled: two\nlines"#,
+                "redlock: error: refused: 0 (181 similar earlier lines left out)",
+            ])
+    }
+
+    @Test("An output that nobody reads blocks no writer")
+    func blocked() async throws {
+        let output = try UnreadOutput()
+        output.fill()
+        let log = WarningLog(to: output.end, time: .machine)
+        log.write(event(.lost, "first"))
+        log.write(event(.lost, "end"))
+        #expect(await lines(of: output, through: "end").count == 2)
+    }
+}
