@@ -19,8 +19,8 @@ extension Redlock {
             return try await body(lease)
         }
         guard let result else { return nil }
-        try await lease.releaseAfterWork()
-        return try result.mapError { lease.loss ?? $0 }.get()
+        do { try await lease.releaseAfterWork() } catch { throw error.replacing(result) }
+        return try result.mapError { lease.loss?.replacing(result) ?? $0 }.get()
     }
 
     /// Runs `body` in a task of its own, which is cancelled if the lease is lost or the caller is cancelled.

@@ -20,7 +20,8 @@ extension Redlock {
     ///   - body: The work that needs the lock. Its argument is the lease.
     /// - Returns: The value that `body` returned.
     /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled before it had the lock; or ``RedlockError``.
-    ///   With the codes `lost` and `shutDown`, `body` may have run, partly or completely. `body` has not started if the code is `heldByAnother`,
+    ///   With the codes `lost` and `shutDown`, `body` may have run, partly or completely: see ``RedlockError/bodyResult``.
+    ///   `body` has not started if the code is `heldByAnother`,
     ///   `unavailable` (too few nodes answer), `expired` (they answered too late), `accessDenied`, `alreadyHeld` (by this task) or
     ///   `invalidArgument`, unless `body` itself threw that error for another lock.
     public func withLock<Value>(
@@ -50,7 +51,7 @@ extension Redlock {
     @discardableResult
     public func once<Value>(
         _ resource: some ResourceConvertible, run: ScheduledRun, ttl: Duration? = nil,
-        waitingUpTo wait: Duration = .zero,
+        waitingUpTo wait: Duration,
         rememberedFor memory: Duration? = nil, rerun: Bool = false, policy: JobPolicy = JobPolicy(),
         isolation: isolated (any Actor)? = #isolation,
         _ body: (JobRun<Lease>) async throws -> Value

@@ -168,6 +168,7 @@ extension Redlock {
     /// `body` must respond to cancellation. The function then throws `lost`, whatever `body` returned or threw. It also
     /// throws `lost` if the release finds that the lock is gone.
     /// ``shutdown()`` also cancels `body`. If `body` still returns under a valid lock, the function returns its value; if it throws, the function throws `shutDown`.
+    /// Both errors keep what `body` did, in ``RedlockError/bodyResult``.
     ///
     /// Stalls, reconnects and quarantines do not count towards `wait`; cancellation interrupts these waits. On Redis by
     /// default, acquiring takes at most 11 s longer than `wait`: 5 s for unreachable nodes, the

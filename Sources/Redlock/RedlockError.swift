@@ -1,3 +1,5 @@
+internal import RedlockPlatform
+
 /// An error that explains why a lock could not be acquired or was lost, including each node's vote.
 ///
 /// Catch one kind by its name: `catch RedlockError.heldByAnother`. The text of an error contains no owner IDs and no passwords.
@@ -51,16 +53,35 @@ public struct RedlockError: Error, Hashable, Sendable {
 
     /// On the heap, because each lease and each request has room for an error, and few get one.
     private indirect enum Storage: Hashable, Sendable {
-        case parts(Code, heading: String, message: String, Resource?, [NodeVote])
+        case parts(Parts)
     }
 
-    private let storage: Storage
+    private struct Parts: Hashable, Sendable {
+        var code: Code
+        var heading = ""
+        var message: String
+        var resource: Resource?
+        var votes: [NodeVote]
+        var body = Body()
+    }
 
-    private var parts: (code: Code, heading: String, message: String, resource: Resource?, votes: [NodeVote]) {
-        switch storage {
-        case .parts(let code, let heading, let message, let resource, let votes):
-            (code, heading, message, resource, votes)
+    /// Errors in general cannot be compared, so all values of this type are equal.
+    private struct Body: Hashable, Sendable {
+        var result: Result<Void, any Error>?
+
+        static func == (left: Self, right: Self) -> Bool { true }
+        func hash(into hasher: inout Hasher) {}
+    }
+
+    private var storage: Storage
+
+    private var parts: Parts {
+        get {
+            switch storage {
+            case .parts(let parts): parts
+            }
         }
+        set { storage = .parts(newValue) }
     }
 
     /// The kind of the error.
@@ -71,23 +92,47 @@ public struct RedlockError: Error, Hashable, Sendable {
     public var resource: Redlock.Resource? { parts.resource }
     /// The vote of each node; empty if no node was asked.
     public var votes: [Redlock.NodeVote] { parts.votes }
+    /// How the body ended, if this error is thrown in place of its result: `success` if it returned, and otherwise the error that it threw.
+    /// Nil if no body ran. `==` ignores it.
+    ///
+    /// With `lost` and `shutDown`, it tells a charge that was committed from one that was declined or cancelled.
+    public var bodyResult: Result<Void, any Error>? {
+        get { parts.body.result }
+        set { parts.body.result = newValue }
+    }
 
     /// Creates an error as the library throws it, for tests of code that handles errors.
     public init(_ code: Code, _ message: String, resource: Redlock.Resource? = nil, votes: [Redlock.NodeVote] = []) {
         let heading = resource.map { "\(code == .lost ? "lost lock" : "lock") '\($0)': " } ?? ""
-        storage = .parts(code, heading: heading, message: message, resource, votes)
+        storage = .parts(Parts(code: code, heading: heading, message: message, resource: resource, votes: votes))
     }
 
     /// Creates an error whose message names the lock, so that its description does not repeat the name.
     package init(_ code: Code, namingLock message: String, resource: Redlock.Resource, votes: [Redlock.NodeVote]) {
-        storage = .parts(code, heading: "", message: message, resource, votes)
+        storage = .parts(Parts(code: code, message: message, resource: resource, votes: votes))
+    }
+
+    /// This error, to be thrown in place of what a body returned or threw.
+    func replacing(_ result: Result<some Any, any Error>?) -> RedlockError {
+        var error = self
+        error.bodyResult = result?.map { _ in }
+        return error
     }
 }
 
 extension RedlockError: CustomStringConvertible {
     /// A human-readable line: what happened to which lock, and which nodes failed. Programs should use ``code`` and
     /// ``votes``.
-    public var description: String { parts.heading + message + votes.failuresText }
+    public var description: String { parts.heading + message + votes.failuresText + bodyText }
+
+    private var bodyText: String {
+        switch bodyResult {
+        case .success: "; the body had returned"
+        // A body that stops because of this error adds nothing to it.
+        case nil, .failure(is CancellationError): ""
+        case .failure(let error): error as? RedlockError == self ? "" : "; the body threw: \("\(error)".excerpt())"
+        }
+    }
 }
 
 extension RedlockError {

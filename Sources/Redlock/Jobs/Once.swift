@@ -21,7 +21,8 @@ extension Redlock {
     ///   - kind: `.exclusive` or `.fenced`.
     ///   - run: The run to perform.
     ///   - ttl: How long the lock outlives a process that dies: 10 ms (on etcd 5 s) to 24 hours. Default: ``Configuration/ttl``, 30 s.
-    ///   - wait: How long to wait while another process holds the lock, to take over if it fails. Default zero.
+    ///   - wait: How long to wait while another process holds the lock, to take over if it fails. Allow for the whole work of that
+    ///     process: after this time, the call throws `heldByAnother`.
     ///   - memory: How long the nodes remember the run after its last attempt: 1 s to 366 days. By default, a named run is
     ///     remembered forever, in a key of about 1 kB. A scheduled run is always remembered until the next one is due, and the job's
     ///     last success until the next success.
@@ -37,7 +38,7 @@ extension Redlock {
     @discardableResult
     public func once<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, run: ScheduledRun,
-        ttl: Duration? = nil, waitingUpTo wait: Duration = .zero,
+        ttl: Duration? = nil, waitingUpTo wait: Duration,
         rememberedFor memory: Duration? = nil, rerun: Bool = false, policy: JobPolicy = JobPolicy(),
         isolation: isolated (any Actor)? = #isolation, _ body: (JobRun<Held>) async throws -> Value
     ) async throws -> Value? {
@@ -64,23 +65,26 @@ extension Redlock {
         let run = JobRun(
             name: attempt.run.name, dueTime: ScheduledRun(attempt.run).dueTime, attempt: attempt.number, lease: lease)
         let timer = timeLimit.map(lease.stop(after:))
+        var hasReturned = false
         let ended = await execute(under: lease, isolation: isolation) {
             let value = try await body(run)
+            hasReturned = true
             // A body that was asked to stop, or has checked its lease, may have stopped half-way.
             try Task.checkCancellation()
-            guard lease.isValid else { throw lease.endedEarly }
+            guard lease.isValid else { throw lease.endedEarly.replacing(.success(())) }
             return value
         }
         if let timer { lease.driver.post(.cancelPause(timer)) }
+        let bodyResult = hasReturned ? .success(()) : ended?.map { _ in }
         var result = ended ?? .failure(lease.endedEarly)
         var outcome = RunAttempt.Outcome.succeeded
         if case .failure(let error) = result {
             let loss = await lease.lossOrLapse()
             let wasStopped = loss.map { $0.code == .shutDown } ?? Task.isCancelled
             outcome = wasStopped ? .interrupted : .failed(reason: loss?.message ?? "\(error)")
-            result = .failure(loss ?? error)
+            result = .failure(loss?.replacing(bodyResult) ?? error)
         }
-        do { try await holder.finish(outcome) } catch { result = .failure(error) }
+        do { try await holder.finish(outcome) } catch { result = .failure(error.replacing(bodyResult)) }
         return (outcome, result)
     }
 }

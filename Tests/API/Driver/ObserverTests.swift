@@ -52,7 +52,7 @@ struct ObserverTests {
     func absentFields() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(1, clock: ManualClock()))
         let stream = redlock.events()
-        try await redlock.once("job", run: "1") { _ in }
+        try await redlock.once("job", run: "1", waitingUpTo: .zero) { _ in }
         let lease = try await redlock.acquire("r", waitingUpTo: .zero)
         #expect(try await redlock.tryAcquire("r") == nil)
         await lease.release()

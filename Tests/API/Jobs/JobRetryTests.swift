@@ -112,7 +112,7 @@ struct JobRetryTests {
         let policy = JobPolicy(attempts: 2, retryDelay: .seconds(20))
         @Sendable func call() async throws {
             try await PacedTask.run(on: .manual(clock.time), isolation: nil) {
-                try await redlock.once("job", run: ScheduledRun("1"), policy: policy) { _ in
+                try await redlock.once("job", run: ScheduledRun("1"), waitingUpTo: .zero, policy: policy) { _ in
                     starts.withLock { $0.append(clock.time.wallMicroseconds / 1_000_000) }
                     throw Broken()
                 }
@@ -151,12 +151,12 @@ struct JobRetryTests {
     @Test("A named run stays done forever, also after a rerun that fails")
     func namedRun() async throws {
         let redlock = try Redlock(nodes: nodes)
-        for version in [41, 42] { try await redlock.once("job", run: "v\(version)") { _ in } }
+        for version in [41, 42] { try await redlock.once("job", run: "v\(version)", waitingUpTo: .zero) { _ in } }
         await clock.advance(by: .seconds(3 * 86_400))
         await #expect(throws: Broken.self) {
-            try await redlock.once("job", run: "v41", rerun: true) { _ in throw Broken() }
+            try await redlock.once("job", run: "v41", waitingUpTo: .zero, rerun: true) { _ in throw Broken() }
         }
-        #expect(try await redlock.once("job", run: "v41") { $0.name } == nil)
-        #expect(try await redlock.once("job", run: "v41", rerun: true) { $0.name } == "v41")
+        #expect(try await redlock.once("job", run: "v41", waitingUpTo: .zero) { $0.name } == nil)
+        #expect(try await redlock.once("job", run: "v41", waitingUpTo: .zero, rerun: true) { $0.name } == "v41")
     }
 }

@@ -21,7 +21,7 @@ struct OnceTests {
     @Test("The body's error is thrown, even if the lock or the record is lost", arguments: [false, true])
     func failure(losesKey: Bool) async {
         await #expect(throws: Broken.self) {
-            try await redlock.once("job", run: run) { _ in
+            try await redlock.once("job", run: run, waitingUpTo: .zero) { _ in
                 if losesKey { nodes.deleteKey("job") } else { nodes[0].refuse(with: "OOM") }
                 throw Broken()
             }
@@ -31,10 +31,10 @@ struct OnceTests {
     @Test("A lost lock is reported, although the success is stored")
     func lostBeforeSuccess() async throws {
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.once("job", run: run) { _ in nodes.deleteKey("job") }
+            try await redlock.once("job", run: run, waitingUpTo: .zero) { _ in nodes.deleteKey("job") }
         }
         #expect(error?.code == .lost)
-        #expect(try await redlock.once("job", run: run) { _ in true } == nil)
+        #expect(try await redlock.once("job", run: run, waitingUpTo: .zero) { _ in true } == nil)
     }
 
     @Test("The event of a failed attempt says whether it was the last", arguments: [1, 2])
@@ -46,7 +46,9 @@ struct OnceTests {
         }
         let observed = try Redlock(nodes: nodes, configuration: configuration)
         await #expect(throws: Broken.self) {
-            try await observed.once("job", run: run, policy: JobPolicy(attempts: attempts)) { _ in throw Broken() }
+            try await observed.once("job", run: run, waitingUpTo: .zero, policy: JobPolicy(attempts: attempts)) { _ in
+                throw Broken()
+            }
         }
         try await eventually("the event comes") { codes.withLock { !$0.isEmpty } }
         #expect(codes.withLock { $0 } == [attempts == 1 ? .attemptsExhausted : nil])
@@ -56,7 +58,9 @@ struct OnceTests {
     func invalid(isShared: Bool) async {
         let name = String(repeating: "a", count: isShared ? 512 : 513)
         let kind: LockKind<Lease> = isShared ? .shared : .exclusive
-        let error = await #expect(throws: RedlockError.self) { try await redlock.once(name, kind, run: run) { _ in } }
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.once(name, kind, run: run, waitingUpTo: .zero) { _ in }
+        }
         #expect(error?.code == .invalidArgument)
     }
 
@@ -64,7 +68,7 @@ struct OnceTests {
     func doneWhileWaiting() async throws {
         let rival = try Redlock(nodes: nodes)
         let late = try Redlock(nodes: nodes)
-        let calls = try await redlock.once("job", run: run) { _ in
+        let calls = try await redlock.once("job", run: run, waitingUpTo: .zero) { _ in
             let lock = Task { try await rival.acquire("job", waitingUpTo: .seconds(5)) }
             await nodes.wait { $0.queueLength(of: "job") == 1 }
             await clock.advance(by: .milliseconds(10))
@@ -79,7 +83,9 @@ struct OnceTests {
 
     @Test("A job's time limit has no effect once the run has ended")
     func timeLimitAfterEnd() async throws {
-        let lease = try await redlock.once("job", run: run, policy: JobPolicy(timeLimit: .seconds(5))) { $0.lease }
+        let lease = try await redlock.once(
+            "job", run: run, waitingUpTo: .zero, policy: JobPolicy(timeLimit: .seconds(5))
+        ) { $0.lease }
         await clock.advance(by: .seconds(6))
         #expect(try #require(lease).loss == nil)
     }
@@ -87,22 +93,24 @@ struct OnceTests {
     @Test("`once` rethrows a heldByAnother error from its body instead of treating the run as done")
     func innerDone() async throws {
         let inner = RedlockError(.heldByAnother, "held", resource: "inner")
-        await #expect(throws: inner) { try await redlock.once("job", run: ScheduledRun("1")) { _ in throw inner } }
+        await #expect(throws: inner) {
+            try await redlock.once("job", run: ScheduledRun("1"), waitingUpTo: .zero) { _ in throw inner }
+        }
     }
 
     @Test("a completed run is remembered until the next is due, even if `rememberedFor` is shorter")
     func longPeriod() async throws {
         let run = try Schedule.every(.seconds(30 * 86_400)).dueRun()
-        try await redlock.once("job", run: run, rememberedFor: .seconds(1)) { _ in }
+        try await redlock.once("job", run: run, waitingUpTo: .zero, rememberedFor: .seconds(1)) { _ in }
         await clock.advance(by: .seconds(60))
-        #expect(try await redlock.once("job", run: run) { _ in true } == nil)
+        #expect(try await redlock.once("job", run: run, waitingUpTo: .zero) { _ in true } == nil)
     }
 
     @Test("a run whose task was cancelled is not done, although its body returns")
     func cancelledRun() async throws {
         let (started, start) = AsyncStream<Void>.makeStream()
         let task = Task {
-            try await redlock.once("job", run: ScheduledRun("1")) { _ in
+            try await redlock.once("job", run: ScheduledRun("1"), waitingUpTo: .zero) { _ in
                 start.finish()
                 try? await Task.sleep(for: .seconds(600))
             }
@@ -110,14 +118,14 @@ struct OnceTests {
         for await _ in started {}
         task.cancel()
         await #expect(throws: CancellationError.self) { try await task.value }
-        #expect(try await redlock.once("job", run: ScheduledRun("1")) { _ in true } == true)
+        #expect(try await redlock.once("job", run: ScheduledRun("1"), waitingUpTo: .zero) { _ in true } == true)
     }
 
     @Test("`once` throws, and does not return nil, while another process is still at the same run")
     func underWay() async throws {
         let other = try Redlock(nodes: nodes)
-        try await redlock.once("job", run: "v1") { _ in
-            let second = Task.detached { try await other.once("job", run: "v1") { _ in true } }
+        try await redlock.once("job", run: "v1", waitingUpTo: .zero) { _ in
+            let second = Task.detached { try await other.once("job", run: "v1", waitingUpTo: .zero) { _ in true } }
             let error = await #expect(throws: RedlockError.self) { try await second.value }
             #expect(error?.code == .heldByAnother)
         }

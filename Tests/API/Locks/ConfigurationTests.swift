@@ -153,16 +153,18 @@ struct ConfigurationTests {
         #expect(Duration(Nanoseconds.milliseconds(1_500)) == .milliseconds(1_500))
     }
 
-    @Test("the TTL of every lock is 30 s")
-    func defaultTTL() async throws {
+    @Test("the TTL of every lock is 30 s, or that of the configuration", arguments: [nil, Duration.seconds(45)])
+    func defaultTTL(ttl: Duration?) async throws {
         let nodes = InMemoryNodes(1, clock: ManualClock())
-        try await Redlock.withClient(nodes: nodes) { redlock in
+        var configuration = Redlock.Configuration()
+        if let ttl { configuration.ttl = ttl }
+        try await Redlock.withClient(nodes: nodes, configuration: configuration) { redlock in
             var times: [Duration?] = []
             func note(_ lease: Lease) { times.append(nodes.keys(of: lease.resource)[0]?.remaining) }
             try await redlock.withLock("a", waitingUpTo: .zero) { note($0) }
             try await redlock.withLockIfAvailable("b") { note($0) }
             try await redlock.withLock("c", .permit(of: 2), waitingUpTo: .zero) { note($0) }
-            try await redlock.once("d", run: ScheduledRun("1")) { note($0.lease) }
+            try await redlock.once("d", run: ScheduledRun("1"), waitingUpTo: .zero) { note($0.lease) }
             await #expect(throws: CancellationError.self) {
                 try await redlock.lead("e") { term in
                     note(term.lease)
@@ -175,7 +177,7 @@ struct ConfigurationTests {
                 note(lease)
                 await lease.release()
             }
-            #expect(times == Array(repeating: .seconds(30), count: 7))
+            #expect(times == Array(repeating: ttl ?? .seconds(30), count: 7))
         }
     }
 }

@@ -32,7 +32,9 @@ struct OneServerTests {
         nodes[0].restart()
         await clock.advance(by: .seconds(1))
         let request = immediateTask { try await other.withLock("s", waitingUpTo: .zero) { _ in } }
-        let job = immediateTask { try await other.once("job", run: ScheduledRun("1")) { _ in true } }
+        let job = immediateTask {
+            try await other.once("job", run: ScheduledRun("1"), waitingUpTo: .zero) { _ in true }
+        }
         await clock.advance(by: .seconds(1))
         #expect(await other.health.waiting == 2)
         await clock.advance(by: .seconds(2))

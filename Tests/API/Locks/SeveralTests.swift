@@ -169,7 +169,8 @@ struct SeveralTests {
             }.hasPrefix(plainOnly))
         #expect(
             await message {
-                try await redlock.once(["a", "b"], run: ScheduledRun("1"), ttl: .seconds(10)) { _ in }
+                try await redlock.once(["a", "b"], run: ScheduledRun("1"), ttl: .seconds(10), waitingUpTo: .zero) { _ in
+                }
             }.hasSuffix("got several"))
         #expect(
             await message { _ = try await redlock.status(of: Resource(all: names)) }

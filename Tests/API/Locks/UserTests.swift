@@ -150,7 +150,7 @@ struct UnitTests {
         let redlock = try Redlock(nodes: InMemoryNodes(3, clock: clock))
         // In production, the caller passes `try Schedule.every(.seconds(86_400)).dueRun()`.
         func report(for slot: ScheduledRun) async throws -> Bool {
-            try await redlock.once("report", run: slot, rememberedFor: .seconds(60)) { _ in } != nil
+            try await redlock.once("report", run: slot, waitingUpTo: .zero, rememberedFor: .seconds(60)) { _ in } != nil
         }
         #expect(try await report(for: ScheduledRun("today")))
         #expect(try await !report(for: ScheduledRun("today")))

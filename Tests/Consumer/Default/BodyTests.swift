@@ -94,8 +94,8 @@ private final class Ledger {
             }
         case .ifAvailable: try await redlock.withLockIfAvailable("a") { _ in await add() }
         case .sharedIfAvailable: try await redlock.withLockIfAvailable("a", .shared) { _ in await add() }
-        case .once: try await redlock.once("a", run: "v42") { _ in await add() }
-        case .fencedOnce: try await redlock.once("a", .fenced, run: "v42") { _ in await add() }
+        case .once: try await redlock.once("a", run: "v42", waitingUpTo: .zero) { _ in await add() }
+        case .fencedOnce: try await redlock.once("a", .fenced, run: "v42", waitingUpTo: .zero) { _ in await add() }
         case .schedule: try await redlock.runOnSchedule("a", .cron("* * * * *")) { _ in await add() }
         case .fencedSchedule: try await redlock.runOnSchedule("a", .cron("* * * * *"), .fenced) { _ in await add() }
         case .lead: try await redlock.lead("a") { _ in await add() }
@@ -126,8 +126,9 @@ private actor Books {
             }
         case .ifAvailable: try await redlock.withLockIfAvailable("a") { _ in await ledger.add() }
         case .sharedIfAvailable: try await redlock.withLockIfAvailable("a", .shared) { _ in await ledger.add() }
-        case .once: try await redlock.once("a", run: "v42") { _ in await ledger.add() }
-        case .fencedOnce: try await redlock.once("a", .fenced, run: "v42") { _ in await ledger.add() }
+        case .once: try await redlock.once("a", run: "v42", waitingUpTo: .zero) { _ in await ledger.add() }
+        case .fencedOnce:
+            try await redlock.once("a", .fenced, run: "v42", waitingUpTo: .zero) { _ in await ledger.add() }
         case .schedule: try await redlock.runOnSchedule("a", .cron("* * * * *")) { _ in await ledger.add() }
         case .fencedSchedule:
             try await redlock.runOnSchedule("a", .cron("* * * * *"), .fenced) { _ in await ledger.add() }

@@ -15,7 +15,7 @@ struct JobStoreTests {
         let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.forTest(cluster.urls)
         let job = Task {
-            try await redlock.once("job", run: ScheduledRun("1"), ttl: .seconds(5)) { _ in
+            try await redlock.once("job", run: ScheduledRun("1"), ttl: .seconds(5), waitingUpTo: .zero) { _ in
                 cluster.onAll("CONFIG", "SET", "maxmemory", "1")
             }
         }
@@ -32,7 +32,7 @@ struct JobStoreTests {
         let redlock = try Redlock.forTest(cluster.urls)
         let held = Locked<Lease?>(nil)
         let call = Task {
-            try await redlock.once("job", run: ScheduledRun("1"), ttl: .seconds(3_600)) { run in
+            try await redlock.once("job", run: ScheduledRun("1"), ttl: .seconds(3_600), waitingUpTo: .zero) { run in
                 held.withLock { $0 = run.lease }
                 cluster.onAll("CONFIG", "SET", "maxmemory", "1")
                 return true
@@ -60,7 +60,7 @@ struct JobStoreTests {
         let monitor = try Conversation(["redis-cli", "-p", "\(cluster.nodes[0].port)", "monitor"])
         defer { monitor.process.signal(15) }
         await monitor.skip(to: "OK")
-        let call = Task { try await redlock.once("job", run: ScheduledRun("a")) { _ in } }
+        let call = Task { try await redlock.once("job", run: ScheduledRun("a"), waitingUpTo: .zero) { _ in } }
         while await monitor.readLine()?.contains("job:redlock-job") == false {}
         call.cancel()
         await #expect(throws: CancellationError.self) { try await call.value }
@@ -90,10 +90,10 @@ struct JobStoreTests {
         let nodes = try await startNodes(3, on: .redis)
         let redlock = try nodes.client()
         let key = "job@a:redlock-run"
-        try await redlock.once("job", run: "a", rememberedFor: .seconds(86_400)) { _ in }
+        try await redlock.once("job", run: "a", waitingUpTo: .zero, rememberedFor: .seconds(86_400)) { _ in }
         try await nodes.waitUntilAllHave(key)
         nodes[0].delete(key)
-        #expect(try await redlock.once("job", run: ScheduledRun("a")) { _ in true } == nil)
+        #expect(try await redlock.once("job", run: ScheduledRun("a"), waitingUpTo: .zero) { _ in true } == nil)
         await redlock.shutdown()
         #expect((.seconds(80_000) ... .seconds(86_400)).contains(nodes[0].lifetime(of: key)))
     }
@@ -102,7 +102,7 @@ struct JobStoreTests {
     func released() async throws {
         let redlock = try await startNodes(1, on: .memory).client()
         await #expect(throws: RedlockError.self) {
-            try await redlock.once("job", run: ScheduledRun("a")) { await $0.lease.release() }
+            try await redlock.once("job", run: ScheduledRun("a"), waitingUpTo: .zero) { await $0.lease.release() }
         }
         #expect(try await redlock.jobStatus(of: "job")?.lastFailure != nil)
     }
@@ -112,7 +112,9 @@ struct JobStoreTests {
         let nodes = try await startNodes(1, on: .redis)
         let (redlock, events) = try nodes.observed()
         nodes.occupy("job:redlock-job", for: .seconds(600))
-        let call = Task { try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(60)) { _ in } }
+        let call = Task {
+            try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(60), waitingUpTo: .zero) { _ in }
+        }
         await events.wait(for: .acquired)
         nodes.delete("job")
         await events.wait(for: .lost)
@@ -126,7 +128,7 @@ struct JobStoreTests {
         let nodes = try await startNodes(3, on: .redis)
         let redlock = try nodes.client()
         nodes[0].occupy("a:redlock-job", for: .seconds(600))
-        #expect(try await redlock.once("a", run: ScheduledRun("1")) { _ in true } == true)
+        #expect(try await redlock.once("a", run: ScheduledRun("1"), waitingUpTo: .zero) { _ in true } == true)
         nodes.occupy("b:redlock-job", for: .seconds(600))
         let error = await #expect(throws: RedlockError.self) { try await redlock.jobStatus(of: "b") }
         #expect(error?.description.contains("'b:redlock-job' does not contain a job record; delete it") == true)
@@ -146,7 +148,7 @@ struct JobStoreTests {
         let (redlock, other) = (try nodes.client(), try nodes.client())
         let (leases, began) = AsyncStream<Lease>.makeStream()
         let call = Task {
-            try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(60)) { run in
+            try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(60), waitingUpTo: .zero) { run in
                 began.yield(run.lease)
                 try? await Task.sleep(for: .seconds(600))
             }
@@ -163,7 +165,7 @@ struct JobStoreTests {
         let code: RedlockError.Code = cause == "loss" ? .lost : .shutDown
         #expect(cause == "caller" ? error is CancellationError : (error as? RedlockError)?.code == code)
         let attempt = try await other.once(
-            "job", run: ScheduledRun("a"), policy: JobPolicy(retryDelay: .milliseconds(1))
+            "job", run: ScheduledRun("a"), waitingUpTo: .zero, policy: JobPolicy(retryDelay: .milliseconds(1))
         ) { $0.attempt }
         #expect(attempt == (cause == "loss" ? 2 : 1))
     }
@@ -212,7 +214,7 @@ private struct JobChecks {
         try await attempt("b", run: "slow", by: one) { () throws in
             #expect(try await other.tryAcquire("b") == nil)
             let error = await #expect(throws: RedlockError.self) {
-                try await other.once("b", run: ScheduledRun("next")) { _ in }
+                try await other.once("b", run: ScheduledRun("next"), waitingUpTo: .zero) { _ in }
             }
             #expect(error?.code == .heldByAnother)
             #expect(try await attempt("b", run: "done", by: other) == nil)
