@@ -145,6 +145,11 @@ public final class Redlock: Sendable {
         self.drivers = drivers
     }
 
+    /// Blocks until the event loops have done what is due now.
+    package func waitForEventLoops() {
+        for driver in drivers { driver.loop.blockUntilIterationEnds() }
+    }
+
     deinit {
         for driver in drivers { driver.post(.shutdown(nil)) }
     }

@@ -107,6 +107,13 @@ extension EventLoop {
         wakeNow()
     }
 
+    /// Blocks the calling thread until the loop has ended an iteration with all earlier actions. The loop must be running.
+    package func blockUntilIterationEnds() {
+        let hasEnded = Monitor(false)
+        perform { [self] in perform { hasEnded.update { $0 = true } } }
+        _ = hasEnded.wait { $0 ? () : nil }
+    }
+
     package func preconditionOnLoop() {
         precondition(thread == .current, "the event loop was accessed from the wrong thread")
     }

@@ -299,7 +299,7 @@ extension InMemoryNodes.Node {
 
 extension Redlock {
     /// Creates a client of in-memory nodes, for tests. The client runs the production code and uses the nodes' clock.
-    /// It writes nothing to standard error.
+    /// It is connected when the initializer returns, unless the nodes are down or slow. It writes nothing to standard error.
     ///
     /// - Throws: `RedlockError` with the code `invalidArgument` for a setting out of its range, or with `system` if the process
     ///   may not open another file descriptor: the event loop needs three.
@@ -313,6 +313,9 @@ extension Redlock {
             loop, _ in
             InMemoryLinks(to: nodes, loop: loop, label: configuration.holder.identity.label)
         }
+        nodes.adopt(keyPrefix: configuration.keyPrefixBytes)
+        // Otherwise a test that stops a node in its next line would race with the first connection.
+        waitForEventLoops()
     }
 
     /// Creates a client of in-memory nodes, runs `body` with it, and shuts it down, even if `body` throws.

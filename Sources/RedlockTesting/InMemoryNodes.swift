@@ -19,7 +19,7 @@ internal import RedlockPlatform
 /// ```
 ///
 /// Several instances of `Redlock` on the same nodes are like several processes. The nodes are a collection: `nodes[0].stop()`.
-/// A duration of more than 50 years counts as 50 years.
+/// Functions take the names of locks as the first client does, without its key prefix. A duration of more than 50 years counts as 50 years.
 public final class InMemoryNodes: Sendable {
     struct Node: Sendable {
         var stored = StoredKeys()
@@ -39,6 +39,8 @@ public final class InMemoryNodes: Sendable {
     struct State: Sendable {
         var nodes: [Node]
         var links: [WeakLinks] = []
+        /// The key prefix of the first client; nil before there is one.
+        var keyPrefix: [UInt8]?
         /// The labels of all clients so far, by the number that a key has as its connection. The first is nobody's.
         var labels = [""]
         /// Counts what happens on the nodes.
@@ -83,13 +85,34 @@ public final class InMemoryNodes: Sendable {
     }
 }
 
+// MARK: - Names
+
+extension InMemoryNodes {
+    /// Takes the key prefix of the first client, and adds it to the keys that a test has set before.
+    func adopt(keyPrefix: [UInt8]) {
+        state.withLock { state in
+            guard state.keyPrefix == nil else { return }
+            state.keyPrefix = keyPrefix
+            for node in state.nodes.indices {
+                let renamed = state.nodes[node].resources.map {
+                    (ResourceKey(bytes: keyPrefix + $0.key.bytes), $0.value)
+                }
+                state.nodes[node].resources = Dictionary(uniqueKeysWithValues: renamed)
+            }
+        }
+    }
+
+    fileprivate func key(of name: some Redlock.ResourceConvertible) -> [UInt8] {
+        (state.withLock { $0.keyPrefix } ?? []) + name.lockResource.bytes
+    }
+}
+
 // MARK: - Inspecting
 
 extension InMemoryNodes {
-    /// What each node stores under a key; nil where the key is missing. The key is `Redlock.Configuration.keyPrefix`
-    /// followed by the resource's name.
+    /// What each node stores under the key of a lock; nil where the key is missing.
     public func keys(of key: some Redlock.ResourceConvertible) -> [Key?] {
-        let key = ResourceKey(bytes: key.lockResource.bytes)
+        let key = ResourceKey(bytes: self.key(of: key))
         let now = self.now
         return state.withLock { state in
             state.nodes.map { node -> Key? in
@@ -118,7 +141,7 @@ extension InMemoryNodes {
     /// How many instances of `Redlock` are subscribed to the key on at least one node: their callers wait for its release.
     /// To test the order of waiters, use ``queueLength(of:)``.
     public func waiters(for key: some Redlock.ResourceConvertible) -> Int {
-        let channel = Channel.name(of: key.lockResource.bytes)
+        let channel = Channel.name(of: self.key(of: key))
         return state.withLock { state in
             Set(
                 state.nodes.flatMap {
@@ -175,9 +198,9 @@ extension InMemoryNodes {
 extension InMemoryNodes {
     /// Deletes a key on all nodes, as somebody with `redis-cli` might. The holder learns of it with its next renewal.
     public func deleteKey(_ key: some Redlock.ResourceConvertible) {
-        let key = key.lockResource
+        let key = self.key(of: key)
         change { state, _ in
-            for node in state.nodes.indices { state.nodes[node].delete(ResourceKey(bytes: key.bytes)) }
+            for node in state.nodes.indices { state.nodes[node].delete(ResourceKey(bytes: key)) }
         }
     }
 
@@ -187,11 +210,11 @@ extension InMemoryNodes {
     /// - Returns: The owner ID of the simulated client, as in ``holder(of:)``.
     @discardableResult
     public func holdAsAnotherClient(_ key: some Redlock.ResourceConvertible, for time: Duration) -> String {
-        let key = key.lockResource
+        let key = self.key(of: key)
         let ownerID = Self.newOwnerID()
         change { state, now in
             for node in state.nodes.indices {
-                state.nodes[node].holdAsAnotherClient(key.bytes, ownerID: ownerID, for: time, at: now)
+                state.nodes[node].holdAsAnotherClient(key, ownerID: ownerID, for: time, at: now)
             }
         }
         return ownerID.description
@@ -206,8 +229,8 @@ extension InMemoryNodes {
 extension InMemoryNode {
     /// Deletes a key on this node only.
     public func deleteKey(_ key: some Redlock.ResourceConvertible) {
-        let key = key.lockResource
-        nodes.change(index) { node, _ in node.delete(ResourceKey(bytes: key.bytes)) }
+        let key = nodes.key(of: key)
+        nodes.change(index) { node, _ in node.delete(ResourceKey(bytes: key)) }
     }
 
     /// Simulates another client's attempt that reached no quorum: sets the key on this node only, unless it exists.
@@ -215,9 +238,9 @@ extension InMemoryNode {
     /// - Returns: The owner ID of the simulated client.
     @discardableResult
     public func holdAsAnotherClient(_ key: some Redlock.ResourceConvertible, for time: Duration) -> String {
-        let key = key.lockResource
+        let key = nodes.key(of: key)
         let ownerID = InMemoryNodes.newOwnerID()
-        nodes.change(index) { node, now in node.holdAsAnotherClient(key.bytes, ownerID: ownerID, for: time, at: now) }
+        nodes.change(index) { node, now in node.holdAsAnotherClient(key, ownerID: ownerID, for: time, at: now) }
         return ownerID.description
     }
 }
@@ -256,14 +279,16 @@ extension InMemoryNode {
 
     /// The number of links that are subscribed to the channel of a key.
     package func subscribers(to key: Resource) -> Int {
-        read { $0.subscribers[Channel.name(of: key.bytes)]?.count { $0.links != nil } ?? 0 }
+        let channel = Channel.name(of: nodes.key(of: key))
+        return read { $0.subscribers[channel]?.count { $0.links != nil } ?? 0 }
     }
 
     /// The number of requests in the wait queue of a key. Entries that have ended do not count, although the node may still store them.
     package func queueLength(of key: Resource) -> Int {
         let now = nodes.now
+        let key = ResourceKey(bytes: nodes.key(of: key))
         return read { node in
-            guard let resource = node.resources[ResourceKey(bytes: key.bytes)] else { return 0 }
+            guard let resource = node.resources[key] else { return 0 }
             let wall = StoredKeys.wall(now.wall + node.clockLead)
             return node.stored.queues[resource].entries.count { $0.counts(at: wall) }
         }
@@ -271,13 +296,15 @@ extension InMemoryNode {
 
     /// The fencing counter of a key; nil if there is none.
     package func fencingCounter(of key: Resource) -> Int64? {
-        read { node in
-            node.resources[ResourceKey(bytes: key.bytes)].map { node.stored.counters[$0] }.flatMap { $0 > 0 ? $0 : nil }
+        let key = ResourceKey(bytes: nodes.key(of: key))
+        return read { node in
+            node.resources[key].map { node.stored.counters[$0] }.flatMap { $0 > 0 ? $0 : nil }
         }
     }
 
     package func setFencingNumber(of key: Resource, to number: Int64) {
-        nodes.change(index) { node, _ in node.setCounter(of: key.bytes, to: number) }
+        let key = nodes.key(of: key)
+        nodes.change(index) { node, _ in node.setCounter(of: key, to: number) }
     }
 
     package func forgetScripts() {

@@ -99,8 +99,8 @@ struct UnitTests {
         let nodes = InMemoryNodes(5, clock: clock)
         let payments = Payments(redlock: try Redlock(nodes: nodes))
         for node in nodes.prefix(3) { node.stop() }
-        // In the first 2 s, a call would wait for the nodes to come back.
-        await clock.advance(by: .seconds(3))
+        // In the first 10 s, a call would wait for the nodes to come back.
+        await clock.advance(by: .seconds(11))
         let error = await #expect(throws: RedlockError.self) { try await payments.pay("42") }
         #expect(error?.code == .unavailable)
         for node in nodes { node.start() }
