@@ -67,7 +67,7 @@ extension Redlock {
             public static let runDelayed = Kind(rawValue: "runDelayed")
             /// An attempt at a run was cancelled or shut down. Another process can take the run over.
             public static let runInterrupted = Kind(rawValue: "runInterrupted")
-            /// Scheduled runs were skipped because they were not completed in time. ``Event/run`` is the first of them.
+            /// Scheduled runs were skipped because they had not succeeded when the next one became due. ``Event/run`` is the first of them.
             /// Each process reports the runs that it abandons; the next holder of the job's lock reports runs that no
             /// process was waiting for.
             public static let runSkipped = Kind(rawValue: "runSkipped")

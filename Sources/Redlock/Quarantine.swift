@@ -30,7 +30,8 @@ extension Quarantine {
     /// The reason for the quarantine as text.
     var message: String {
         switch reason {
-        case .dataLoss(.firstUse), .dataLoss(.declaredEmpty): "the server is new, or has restarted without its data"
+        case .dataLoss(.firstUse), .dataLoss(.declaredEmpty):
+            "the server or the key prefix is new, or the server has lost all its data"
         case .dataLoss(.lostData): "the server may have lost locks in a restart, a failover or a flush"
         case .dataLoss(.restored): "the server was marked as restored from a backup"
         case .recovering: "the server is new or has lost data recently, so all nodes must grant a job's lock"

@@ -25,20 +25,34 @@ enum ListCommand {
         return try await ReadOnlyClient.using(arguments) { client in
             let found = try await client.search(
                 arguments.operands.first ?? [], limit: limit, within: client.searchTime, for: .ownLocksAndJobs)
-            let unreadable = try await show(found.names, by: client.redlock, asJSON: arguments.has("json"))
+            let (count, unreadable) = try await show(found.names, by: client.redlock, asJSON: arguments.has("json"))
             for failure in found.failures { Console.complain("redlock list: \(failure)") }
             let reason = unreadable ?? (found.isCut ? "there are too many keys" : nil)
-            guard reason != nil || !client.findsAll(on: found.searched) else { return 0 }
+            guard reason != nil || !client.findsAll(on: found.searched) else {
+                if count == 0, Console.errorsAreWatched {
+                    explainEmptyList(of: client, under: arguments.operands.first)
+                }
+                return 0
+            }
             Console.complain("redlock list: locks may be missing" + (reason.map { ": \($0); specify a prefix" } ?? ""))
             return ExitCode.unavailable
         }
     }
 
-    /// Prints a line for each lock and job. Returns the first problem with reading one, if any.
-    private static func show(_ keys: [[UInt8]], by redlock: Redlock, asJSON: Bool) async throws -> String? {
+    /// Without this line, a wrong prefix would look like an idle system.
+    private static func explainEmptyList(of client: ReadOnlyClient, under prefix: [UInt8]?) {
+        let start = client.redlock.configuration.keyPrefixBytes + (prefix ?? [])
+        let keys = start.isEmpty ? "" : " whose keys begin with '\(Resource(bytes: start))'"
+        Console.complain(
+            "redlock list: no held locks and no jobs\(keys) on \(client.redlock.nodes.joined(separator: ", "))")
+    }
+
+    /// Prints a line for each lock and job. Returns the number of lines, and the first problem with reading one, if any.
+    private static func show(_ keys: [[UInt8]], by redlock: Redlock, asJSON: Bool) async throws -> (Int, String?) {
         let jobNames = Set(keys.compactMap(RecordKey.lock))
         let names = Set(keys.map { RecordKey.lock(of: $0) ?? $0 }).sorted { $0.lexicographicallyPrecedes($1) }
             .map { Resource(bytes: $0) }.filter { (try? redlock.configuration.key(of: $0)) != nil }
+        var count = 0
         var problems: [String] = []
         for start in stride(from: 0, to: names.count, by: Redlock.resourcesPerStatus) {
             let page = Array(names[start...].prefix(Redlock.resourcesPerStatus))
@@ -53,10 +67,11 @@ enum ListCommand {
                         "cannot read '\(status.resource)'\(status.nodes.compactMap(\.failure).failuresText)")
                 } else if let line = line(for: status, job: job, asJSON: asJSON) {
                     Console.say(line)
+                    count += 1
                 }
             }
         }
-        return problems.first
+        return (count, problems.first)
     }
 
     /// A job whose record cannot be read is listed with the reason, so the list is still complete.

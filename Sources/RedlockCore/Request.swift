@@ -131,6 +131,8 @@ package struct Refusal: Hashable, Sendable {
     package var isForeign = false
     /// Whether no client was seen to have a quorum.
     package var isSplit = false
+    /// The number of permits, if the request was for one of them.
+    package var permits: UInt16?
     /// The position of the name that another client holds, if the request was for several; nil if it is not known.
     package var takenName: UInt8?
     /// The shortest time for which this process did not run during the attempt; nil if that did not matter. If such an

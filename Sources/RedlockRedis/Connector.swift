@@ -21,6 +21,8 @@ final class Connectors {
     private static let maximumIdle = 32
 
     let loop: EventLoop
+    /// Whether a connection to this node has ever completed its handshake. Its URL is then not the cause of an outage.
+    var hasWorked = false
     private var idle: [Connector] = []
 
     init(loop: EventLoop) { self.loop = loop }

@@ -19,6 +19,7 @@ final class NodeConnection {
     let keys: KeySpace
     /// Whether the handshake has shown that the server is a member of a cluster.
     private(set) var isCluster = false
+    private let connectors: Connectors
     private let socket: RedisSocket
     /// Nil unless the keys have a hash tag.
     private let redirects: Redirects?
@@ -45,6 +46,7 @@ final class NodeConnection {
     ) {
         self.address = address
         self.keys = keys
+        self.connectors = connectors
         self.identity = identity
         self.isListener = isListener
         self.onFailedBatch = onFailedBatch
@@ -148,6 +150,7 @@ extension NodeConnection {
         do throws(NodeFactsReader.NotReady) {
             let handshake = try NodeFactsReader.handshake(opening.facts)
             self.opening = nil
+            connectors.hasWorked = true
             if recordRead != nil {
                 answerReader.recordCheck = RecordCheck(record: opening.facts[NodeFactsReader.recordReply])
             }
@@ -215,7 +218,7 @@ extension NodeConnection {
         }
         // The node replied with an error and closed the connection, so the error is the reason.
         if let firstError = opening.firstError { return handler(.closed(reason: firstError, kind: .turnedAway)) }
-        guard address.tls == nil, case .tcp = address.endpoint else {
+        guard !connectors.hasWorked, address.tls == nil, case .tcp = address.endpoint else {
             return handler(.closed(reason: reason, kind: kind))
         }
         let hint = "; if the server expects TLS, write rediss://; if it is twemproxy, connect to a server behind it"

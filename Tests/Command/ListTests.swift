@@ -28,6 +28,18 @@ struct ListTests {
             #""state":"unreadable""#)
     }
 
+    @Test("An empty list names the prefix on a terminal, and prints nothing for a script")
+    func empty() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        #expect(try await cluster.expect("$R list $LOOK").isEmpty)
+        let terminal = try Terminal(
+            running:
+                "\(Programs.redlock) list --node-timeout 10s --node \(cluster.urls[0]) --key-prefix app: job; echo ended"
+        )
+        let text = await terminal.read { $0.contains("ended") }
+        #expect(text.contains("no held locks and no jobs whose keys begin with 'app:job'"))
+    }
+
     @Test("list fails if it cannot read a key")
     func listWithoutPermission() async throws {
         let cluster = try await startCluster(nodes: 1)

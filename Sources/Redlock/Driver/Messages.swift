@@ -22,7 +22,8 @@ extension Refusal {
                 + "set a key prefix on all clients (keyPrefix, --key-prefix)"
         }
         let holder = takenName == nil ? "another client" : "another client or task"
-        return "\(lock) is held by \(holder)" + (waitersAhead > 0 ? "; waiters ahead: \(waitersAhead)" : "")
+        let state = permits.map { "has no free permit (of \($0))" } ?? "is held by \(holder)"
+        return "\(lock) \(state)" + (waitersAhead > 0 ? "; waiters ahead: \(waitersAhead)" : "")
     }
 
     private var cause: String {

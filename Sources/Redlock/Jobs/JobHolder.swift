@@ -103,7 +103,7 @@ extension JobHolder {
         reportSkip(
             of: ScheduledRun.name(at: skipped.lowerBound),
             reason:
-                "the run did not complete in time; the schedule continues with \(ScheduledRun.name(at: skipped.upperBound))"
+                "the run had not succeeded when the next one became due; the schedule continues with \(ScheduledRun.name(at: skipped.upperBound))"
         )
     }
 

@@ -53,7 +53,7 @@ extension NodeFindings {
                 Finding(
                     .note, code: .inQuarantine,
                     seen: isNew
-                        ? "the server is new, or has restarted without data"
+                        ? "the server or the key prefix is new, or the server has lost all its data"
                         : "the server may have lost locks in a failover, a restart or a restore",
                     risk: server.hasRecord
                         ? "New jobs wait for up to \(left). Holders keep their locks."

@@ -58,7 +58,7 @@ enum SetFindings {
     /// Finds a raised TTL that the quarantine of jobs does not outlast, because that quarantine is fixed or has reached its limit.
     static func shortQuarantine(_ expected: Expectations) -> [Finding] {
         let quarantine = expected.policy.times.length(after: .lostData, for: .job.outlasting(expected.ttl))
-        let needed = expected.ttl + expected.ttl / 100 + .seconds(5)
+        let needed = QuarantineTimes.needed(toOutlast: expected.ttl)
         guard expected.policy.quarantines, expected.ttl > Settings.defaultTTL, quarantine < needed else { return [] }
         return [
             Finding(

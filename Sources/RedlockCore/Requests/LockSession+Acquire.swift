@@ -197,6 +197,7 @@ extension LockSession {
         let votes =
             attempt.number > 0 ? attempt.tally.votes : Array(repeating: .notAsked, count: policy.nodeCount)
         var refusal = Refusal(reason: reason, attempts: Int(attempt.number), votes: votes)
+        if case .permit(_, let count) = request.mode { refusal.permits = count }
         refusals.obstacles.describe(in: &refusal, quorum: policy.quorum)
         return refusal
     }

@@ -10,11 +10,13 @@ final class Query {
     /// Nil while no answer is due.
     private var answer: Completion?
     private let address: NodeAddress
+    private let connectors: Connectors
     private let socket: RedisSocket
     private let questions: [[[UInt8]]]
 
     init(_ questions: [[[UInt8]]], at address: NodeAddress, by connectors: Connectors) {
         self.address = address
+        self.connectors = connectors
         self.questions = questions
         socket = RedisSocket(to: address, by: connectors, expecting: .keys)
     }
@@ -43,7 +45,7 @@ final class Query {
         } onEnd: { [self] reason, kind in
             guard let answer = self.answer.take() else { return }
             let hint =
-                socket.wasOpen && replies.isEmpty && address.tls == nil
+                socket.wasOpen && replies.isEmpty && address.tls == nil && !connectors.hasWorked
                 ? "; if the server expects TLS, begin the URL with rediss" : ""
             answer(.failure(LinkFailure("\(address.endpoint): \(reason)\(hint)", kind: kind)))
         }

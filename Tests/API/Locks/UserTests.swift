@@ -109,6 +109,45 @@ struct UnitTests {
         await payments.redlock.shutdown()
     }
 
+    @Test("a client is connected at once, so a call waits for nodes that were stopped in the next line")
+    func connectedAtOnce() async throws {
+        for _ in 0..<50 {
+            let clock = ManualClock()
+            let nodes = InMemoryNodes(1, clock: clock)
+            let redlock = try Redlock(nodes: nodes)
+            nodes[0].stop()
+            let call = immediateTask { try await redlock.withLock("r", waitingUpTo: .zero) { _ in } }
+            await clock.advance(by: .seconds(1))
+            nodes[0].start()
+            await clock.advance(by: .seconds(2))
+            try await call.value
+        }
+    }
+
+    @Test("the nodes add the client's key prefix to a name, also to one that was held before the client existed")
+    func keyPrefix() async throws {
+        let nodes = InMemoryNodes(3)
+        nodes.holdAsAnotherClient("early", for: .seconds(60))
+        let redlock = try Redlock(nodes: nodes, configuration: .init(keyPrefix: "lock:"))
+        nodes.holdAsAnotherClient("late", for: .seconds(60))
+        for name in ["early", "late"] {
+            #expect(try await redlock.withLockIfAvailable(name) { _ in true } == nil)
+            nodes.deleteKey(name)
+            #expect(try await redlock.withLockIfAvailable(name) { _ in nodes.isHeld(name) } == true)
+        }
+    }
+
+    @Test("a full semaphore says so")
+    func fullSemaphore() async throws {
+        let redlock = try Redlock(nodes: InMemoryNodes(1))
+        let lease = try await redlock.acquire("r", .permit(of: 1), waitingUpTo: .zero)
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("r", .permit(of: 1), waitingUpTo: .zero)
+        }
+        #expect(error?.message == "lock 'r' has no free permit (of 1)")
+        await lease.release()
+    }
+
     @Test("a caller that is cancelled while it waits throws, and leaves no key behind")
     func cancellation() async throws {
         let nodes = InMemoryNodes(5)

@@ -15,7 +15,8 @@ struct QuarantineTests {
         let nodes = try await startNodes(1, on: store, keepsKeys: false)
         try await nodes[0].restart()
         let (redlock, _) = try nodes.observed { $0.quarantine = .endless }
-        #expect(await redlock.answer().contains("the server is new, or has restarted without its data"))
+        #expect(
+            await redlock.answer().contains("the server or the key prefix is new, or the server has lost all its data"))
         await redlock.shutdown()
     }
 

@@ -92,7 +92,7 @@ struct FailoverServiceTests {
     @Test("A job waits until a new server's quarantine ends, and a long TTL does not lengthen later ones")
     func longLock() async throws {
         let cluster = try await startCluster(nodes: 1, isInitialized: false)
-        try await cluster.expect("$R acquire --ttl 30m -n deploy", saying: "the server is new", ".1800000.")
+        try await cluster.expect("$R acquire --ttl 30m -n deploy", saying: "the key prefix is new", ".1800000.")
         try await RedisNode(server: cluster.nodes[0]).restart()
         try await cluster.start("exec $R run -n other -- true").skip(to: "a flush; 3")
     }

@@ -37,6 +37,32 @@ struct HostileTopologyTests {
         try await shell.expect("$R doctor --time-limit 60s --node \(proxy.url)", exits: 69, saying: "twemproxy")
     }
 
+    @Test("A node that has worked is not suspected of TLS or twemproxy when it closes new connections")
+    func noHintAfterSuccess() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let forwarder = try LinkProxy(links: [LinkSettings(port: cluster.nodes[0].port)])
+        try forwarder.start()
+        defer { forwarder.stop() }
+        let (redlock, events) = try Redlock.observed(["redis://127.0.0.1:\(forwarder.ports[0])"])
+        await events.nodesConnected(1)
+        cluster.nodes[0].kill()
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("r", waitingUpTo: .seconds(1))
+        }
+        #expect(error?.description.contains("twemproxy") == false)
+        await redlock.shutdown()
+    }
+
+    @Test("The doctor finds a server that refuses the keys of a fenced lock, and its advice cures that")
+    func fencedKeys() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        cluster.onAll("ACL", "SETUSER", "default", "resetkeys", "~app:*")
+        let (doctor, job) = ("$R doctor --time-limit 60s --json --key-prefix app:", "$RUN --key-prefix app: --fencing")
+        try await cluster.expect("\(doctor) | grep noFencing", saying: "~{PREFIX*", "~*redlock:fencing-low-water-mark")
+        cluster.onAll("ACL", "SETUSER", "default", "~{app:*", "~*redlock:fencing-low-water-mark")
+        try await cluster.expect("! \(doctor) | grep noFencing && \(job) r -- true")
+    }
+
     @Test("Every script touches only the keys that it declares")
     func declaredKeys() async throws {
         let server = try await startCluster(nodes: 1)

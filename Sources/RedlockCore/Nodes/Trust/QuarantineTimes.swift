@@ -49,10 +49,15 @@ package struct QuarantineTimes: Hashable, Sendable {
         isFixed = true
     }
 
-    /// The times for a workload whose TTL may be above the default. They exceed that TTL by as much as they exceed the default TTL.
+    /// The quarantine that outlasts every lease with this TTL: the TTL, 1% for the drift, and 5 s for a deposed primary; in whole seconds.
+    package static func needed(toOutlast ttl: Nanoseconds) -> Nanoseconds {
+        .seconds((ttl + ttl / 100).secondsRoundedUp + 5)
+    }
+
+    /// The times for a workload whose TTL may be above the default.
     package func raised(for workload: Workload) -> QuarantineTimes {
         guard workload.ttlSeconds > 0 else { return self }
-        let length = Self.standard.recovery - Settings.defaultTTL + .seconds(Int64(workload.ttlSeconds))
+        let length = Self.needed(toOutlast: .seconds(Int64(workload.ttlSeconds)))
         var times = self
         times.job = isFixed ? job : max(job, length)
         times.recovery = max(recovery, length)
