@@ -1,6 +1,6 @@
 // What the examples of the documentation call, so that .ci/examples can compile them.
 
-let (payer, payee, environment, vault) = (1, 2, [String: String](), Vault())
+let (payer, payee, vault) = (1, 2, Vault())
 
 func charge() async throws {}
 func migrate() async throws {}
