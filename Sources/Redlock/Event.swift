@@ -30,7 +30,8 @@ extension Redlock {
             public static let fencingTokenRaised = Kind(rawValue: "fencingTokenRaised")
             /// An attempt failed and will be retried in ``Event/retryIn`` at the latest.
             public static let retry = Kind(rawValue: "retry")
-            /// A call that waits without a limit, such as `lead` or `runOnSchedule`, is kept from its lock by something other than a holder.
+            /// A call that waits without a limit, such as `lead` or `runOnSchedule`, is kept from its lock by something other than a holder,
+            /// or by another program's key.
             /// The call goes on waiting. Reported once for each new reason, up to 16, until the lock is found held.
             public static let stillWaiting = Kind(rawValue: "stillWaiting")
             /// The lock was acquired. It is valid for ``Event/expiresIn``.
@@ -47,6 +48,9 @@ extension Redlock {
             /// The lease was lost, and its holder has been notified. The lease expires in ``Event/expiresIn``. Not
             /// reported for a shutdown.
             public static let lost = Kind(rawValue: "lost")
+            /// A body is still running 5 s after the client has cancelled it, or the body of `runOnSchedule` is still running when the next
+            /// run is due. The body may hang.
+            public static let stillRunning = Kind(rawValue: "stillRunning")
             /// A lease was deallocated without being released. Renewal stops, and the lock expires.
             public static let dropped = Kind(rawValue: "dropped")
             /// The lease was released.
@@ -195,6 +199,7 @@ extension Redlock.Event: CustomStringConvertible {
         ]
         var parts = [subject.joined(separator: " ")]
         parts += fields.compactMap { label, value in value.map { "\(label) \($0)" } }
+        if code == .attemptsExhausted { parts.append("no attempts left") }
         guard kind != .vote else { return (parts + votes.map(\.description)).joined(separator: ", ") }
         let explanation = reason.map { ": \($0)" } ?? ""
         return parts.joined(separator: ", ") + explanation + votes.failuresText

@@ -140,15 +140,20 @@ extension Redlock.Lease {
         return await answering.waitCancellably(or: { loss })
     }
 
-    /// Cancels the task of a body when the lease is lost.
+    /// How long a cancelled body may take to stop before there is a warning.
+    static let stoppingTime = Nanoseconds.seconds(5)
+
+    /// Cancels the task of a body when the lease is lost, and warns if the body does not stop.
     ///
     /// Cancelling a task runs its cancellation handlers, so the event loop leaves it to a side thread. With a manual clock it does
     /// not: the body must be cancelled when `advance` returns.
     func cancelAtLoss(_ body: Task<some Sendable, some Error>) {
-        state.onLoss { [isManual = driver.clock.isManual, paced = PacedTask.current] loss in
-            guard loss != nil else { return }
+        state.onLoss { [driver, lock, paced = PacedTask.current] loss in
+            guard let loss else { return }
             paced?.renewPatience()
-            if isManual { body.cancel() } else { SideThreads.shared.run { body.cancel() } }
+            if driver.clock.isManual { body.cancel() } else { SideThreads.shared.run { body.cancel() } }
+            let reason = "the body has not stopped, although it was cancelled 5 s ago (\(loss.message))"
+            driver.warnIfBodyRuns(under: lock, after: Self.stoppingTime, reason: reason)
         }
     }
 }

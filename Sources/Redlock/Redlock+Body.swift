@@ -54,6 +54,7 @@ extension Redlock {
             } onCancel: {
                 work.cancel()
             }
+            lease.state.withLock { $0.hasBodyEnded = true }
             do { return try result.get().map { .success($0.value) } } catch { return .failure(error) }
         }
     }

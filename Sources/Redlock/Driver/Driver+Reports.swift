@@ -15,6 +15,20 @@ extension Driver {
         return event
     }
 
+    /// Starts a timer for a warning, unless the body of the lease has ended by then. Any thread may call it.
+    @discardableResult
+    func warnIfBodyRuns(under lock: LockID, after delay: Nanoseconds, reason: String) -> Pause {
+        let timer = Pause(until: clock.now() + delay) { [self] in
+            guard callers.lease(of: lock)?.withLock({ $0.hasBodyEnded }) == false,
+                var event = event(.stillRunning, about: lock)
+            else { return }
+            event.reason = reason
+            observe(event)
+        }
+        post(.pause(timer))
+        return timer
+    }
+
     func reportLostMinimumHold(of lock: LockID) {
         guard var event = event(.minimumHoldLost, about: lock) else { return }
         event.reason = "too few nodes confirmed the minimum hold, so another client may acquire the lock early"
@@ -28,9 +42,9 @@ extension Driver {
         observe(event)
     }
 
-    /// Returns nil unless the refusal has a new reason, other than a holder.
+    /// Returns nil unless the refusal has a new reason, other than a holder. Another program's key may be no lock, and stay forever.
     private func stillWaiting(for lock: LockID, after refusal: Refusal) -> Redlock.Event? {
-        guard refusal.reason != .heldByAnother else {
+        guard refusal.reason != .heldByAnother || refusal.isForeign else {
             callers.forgetReasons(of: lock)
             return nil
         }
@@ -134,6 +148,7 @@ extension Driver {
             event?.reason = reason
         case .stalled(let node):
             event = about(.nodeStalled, node: node)
+            event?.reason = "a command is unanswered after the node timeout"
         case .answersAgain(let node):
             event = about(.nodeResponsive, node: node)
         case .quarantined(let node, let quarantine):

@@ -18,6 +18,7 @@ struct LeaseState: Sendable {
         var isReleased = false
         var releaseBegun = false
         var hasMinimumHold = false
+        var hasBodyEnded = false
         var mayHaveLostKeys = false
 
         var loss: RedlockError? { storedWatchers?.loss }

@@ -5,7 +5,7 @@ internal import RedlockPlatform
 /// Writes warnings and errors as lines of text, for programs that do not read events.
 ///
 /// A thread of its own does the writing, so a blocked descriptor delays no lock. The rule against floods: *in one minute, each kind of event
-/// gets ten lines at most, and no line is repeated.* The next line of that kind says how many were left out.
+/// gets ten lines at most, and no line is repeated.* The tenth line announces that limit, and the next one says how many were left out.
 final class WarningLog: Sendable {
     static let linesPerKind = 10
     static let period = Nanoseconds.seconds(60)
@@ -22,7 +22,7 @@ final class WarningLog: Sendable {
         let runAttempt: Int?
 
         init(_ event: Redlock.Event) {
-            texts = [event.node, event.run, event.reason]
+            texts = [event.node, event.run, event.lease, event.reason]
             resource = event.resource
             runAttempt = event.runAttempt
         }
@@ -33,14 +33,17 @@ final class WarningLog: Sendable {
         var written: Set<Subject> = []
         var leftOut = 0
 
-        /// Returns how many lines were left out before this one; nil if it is left out too.
-        mutating func admit(_ subject: Subject, at now: Int64) -> Int? {
+        /// Returns what to append to the line; nil if it is left out.
+        mutating func admit(_ subject: Subject, at now: Int64) -> String? {
             if periodEnd <= now { self = Quota(periodEnd: now + period.count, leftOut: leftOut) }
             guard written.count < linesPerKind, written.insert(subject).inserted else {
                 leftOut += 1
                 return nil
             }
-            return exchange(&leftOut, with: 0)
+            defer { leftOut = 0 }
+            let earlier = leftOut > 0 ? " (similar earlier lines left out: \(leftOut))" : ""
+            let later = written.count == linesPerKind ? " (further lines of this kind are left out for a minute)" : ""
+            return earlier + later
         }
     }
 
@@ -57,12 +60,9 @@ final class WarningLog: Sendable {
 
     /// Writes the event if it is a warning or an error. It never blocks.
     func write(_ event: Redlock.Event) {
-        guard event.severity >= .warning,
-            let leftOut = quotas.withLock({
-                $0[event.kind, default: Quota()].admit(Subject(event), at: time.nanoseconds)
-            })
-        else { return }
-        let note = leftOut > 0 ? " (\(leftOut) similar earlier \(leftOut == 1 ? "line" : "lines") left out)" : ""
+        guard event.severity >= .warning else { return }
+        let note = quotas.withLock { $0[event.kind, default: Quota()].admit(Subject(event), at: time.nanoseconds) }
+        guard let note else { return }
         startedQueue()?.add("redlock: \(event.severity): \(event.description.printable)\(note)\n")
     }
 

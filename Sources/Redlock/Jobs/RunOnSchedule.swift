@@ -63,6 +63,12 @@ extension Redlock {
             else {
                 return true
             }
+            let nextRun = attempt.run.times?.next ?? .max
+            let timer = holder.lease.driver.warnIfBodyRuns(
+                under: holder.lease.lock,
+                after: Nanoseconds(clampingMilliseconds: nextRun - driver.clock.wallMilliseconds),
+                reason: "run \(attempt.run.name) has not ended, and the next run is due")
+            defer { holder.lease.driver.post(.cancelPause(timer)) }
             let end = await work(on: attempt, as: holder, timeLimit: request.timeLimit, isolation: isolation) { run in
                 PacedTask.current?.setInUserCode(true)
                 defer { PacedTask.current?.setInUserCode(false) }

@@ -31,6 +31,19 @@ struct WarningLogTests {
         try await cluster.expect("\(worker) closed 2>&-")
     }
 
+    @Test("A leader warns of another program's key")
+    func foreignKey() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        cluster.onAll("SET", "scheduler", "data")
+        let (redlock, events) = try Redlock.observed(cluster.urls)
+        let candidate = Task { try await redlock.lead("scheduler") { _ in } }
+        try await eventually("it warns") {
+            events.events.contains { $0.kind == .stillWaiting && $0.description.contains("set a key prefix") }
+        }
+        candidate.cancel()
+        await redlock.shutdown()
+    }
+
     @Test("In a minute, a line is not repeated, and each kind has ten lines at most")
     func flood() async throws {
         let (output, time) = (try UnreadOutput(), ManualTime())
@@ -43,11 +56,12 @@ struct WarningLogTests {
         log.write(event(.lost, "end"))
         let lines = await lines(of: output, through: "end")
         #expect(lines.count == WarningLog.linesPerKind + 3)
+        #expect(lines[WarningLog.linesPerKind - 1].hasSuffix("(further lines of this kind are left out for a minute)"))
         #expect(lines.first == "redlock: error: refused: 0")
         #expect(
             lines.suffix(3).dropLast() == [
                 #"redlock: warning: node stalled: two\nlines"#,
-                "redlock: error: refused: 0 (181 similar earlier lines left out)",
+                "redlock: error: refused: 0 (similar earlier lines left out: 181)",
             ])
     }
 
