@@ -275,7 +275,7 @@ extension LockStatus: CustomStringConvertible {
         let names = holders.listed(of: holderCount, name)
         return switch kind {
         case .shared: (holderCount == 1 ? "a reader: " : "\(holderCount) readers: ") + names
-        case .semaphore: "\(holders.count) of \(max(permits ?? 0, holders.count)) permits: \(names)"
+        case .semaphore: "\(names) (\(holders.count) of \(max(permits ?? 0, holders.count)) permits taken)"
         default: names
         }
     }

@@ -27,6 +27,8 @@ struct EventLog: Sendable {
     private let wait: Locked<Wait>
     /// Whether the last lock was lost. That its release has failed too is then no news.
     private let isLost = Locked(false)
+    /// The lease of the last failed attempt that was printed.
+    private let lastFailure = Locked<String?>(nil)
     private let renewals = Locked(RenewalNotice())
 
     /// - Parameter isEndless: Whether the program waits for the lock without a limit.
@@ -97,10 +99,11 @@ struct EventLog: Sendable {
             // The set-up has a mistake, and is less safe than it seems.
             if let node = event.node { Console.complain("redlock: \(node): \(reason)") }
         case .runFailed:
-            let next =
-                event.code == .attemptsExhausted ? "no attempts left" : "the run can be retried"
+            // The next holder reports a failure that could not be stored, and that may be this process.
+            guard lastFailure.withLock({ exchange(&$0, with: event.lease) }) != event.lease else { return }
+            let end = event.code == .attemptsExhausted ? "; no attempts left" : ""
             Console.complain(
-                "redlock: attempt \(event.runAttempt ?? 1) of run '\((event.run ?? "").excerpt())' failed: \(reason); \(next)"
+                "redlock: attempt \(event.runAttempt ?? 1) of run '\((event.run ?? "").excerpt())' failed: \(reason)\(end)"
             )
         case .runDelayed:
             Console.complain(

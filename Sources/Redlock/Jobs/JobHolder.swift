@@ -103,7 +103,8 @@ extension JobHolder {
         reportSkip(
             of: ScheduledRun.name(at: skipped.lowerBound),
             reason:
-                "the run had not succeeded when the next one became due; the schedule continues with \(ScheduledRun.name(at: skipped.upperBound))"
+                "it failed, or could not start before the next run was due (an outage, a quarantine or a slow earlier run); "
+                + "the schedule continues with \(ScheduledRun.name(at: skipped.upperBound))"
         )
     }
 

@@ -69,7 +69,9 @@ struct StatusTests {
             let status = try await one.status(of: "p")
             #expect(status.kind == .semaphore && status.permits == 10)
             #expect(status.holders.map { String($0.id.prefix(12)) } == [lease.id])
-            #expect(status.description.hasPrefix("'p' is held by 1 of 10 permits: "), "\(status)")
+            #expect(
+                status.description.hasPrefix("'p' is held by ")
+                    && status.description.contains("(1 of 10 permits taken)"))
         }
         await one.shutdown()
         await other.shutdown()
