@@ -88,16 +88,35 @@ final class RedisLink {
     private func open(at server: NodeAddress, keys: KeySpace) {
         let connection = connect(server, keys) { [self] event in
             switch event {
-            case .connected(let handshake): handleHandshake(handshake)
+            case .connected(let handshake): handleHandshake(addingKnownReplicas(to: handshake))
             case .closed(let reason, let kind):
                 fail(LinkFailure(servers == nil ? reason : "primary \(server): \(reason)", kind: kind))
-            case .answers(let answers) where servers != nil:
-                handler?(.answers(known.sentinelWatch.completing(answers, at: known.connectors.loop.time.nanoseconds)))
+            case .answers(var answers) where known.replicas > 0:
+                for index in answers.indices {
+                    guard case .identity(let probe) = answers[index] else { continue }
+                    answers[index] = .identity(addingKnownReplicas(to: probe))
+                }
+                handler?(.answers(answers))
             case .handshakeError, .answers, .pushes: handler?(event)
             }
         }
         self.connection = connection
         connection.open()
+    }
+
+    /// The Sentinels or the cluster may promote a replica that the server itself does not list.
+    private func addingKnownReplicas(to handshake: Handshake) -> Handshake {
+        guard case .server(var facts) = handshake, let servers, let shown = facts.replicas,
+            shown.following < known.replicas
+        else { return handshake }
+        if case .sentinel(let name, _) = address.topology {
+            known.sentinelWatch.keepAsking { [address, known] in SentinelLookup(of: name, at: address, known: known) }
+            facts.mayBeReplaced = !known.sentinelWatch.confirms(servers.primary.endpoint)
+        } else {
+            facts.replicas = .init(
+                following: shown.following, lagging: max(shown.listed, known.replicas) - shown.following)
+        }
+        return .server(facts)
     }
 
     private func handleHandshake(_ handshake: Handshake) {

@@ -7,6 +7,8 @@ package struct NodeFacts: Hashable, Sendable {
     package var incarnation: String?
     /// Nil if the server does not show its replicas to this user.
     package var replicas: Replicas?
+    /// Whether Sentinels may be replacing the server by a replica that it does not list.
+    package var mayBeReplaced = false
     package var isReplica: Bool
     /// The server's wall clock, as the time since 1970. Nil if it or the record may not be read.
     package var clock: Nanoseconds?

@@ -77,6 +77,7 @@ final class ClusterLookup: Lookup {
             throw LinkFailure("\(member) reports that no member serves the hash slot \(keys.slot)", kind: .notReady)
         }
         known.members = map.members
+        known.replicas = map.replicas(of: keys.slot)
         var servers = Servers(primary: address.server(owner), informant: member)
         servers.keeperOfCount = map.owner(of: HashSlot.of(keys.partitionCount)).map(address.server)
         servers.shards = map.shards

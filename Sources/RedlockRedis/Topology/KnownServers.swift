@@ -18,11 +18,16 @@ final class KnownServers {
     /// Called when a Sentinel announces a new primary. Nil for no subscription.
     var onSwitch: ((NodeAddress.Endpoint) -> Void)?
     private var sentinels: [SentinelConnection] = []
-    var sentinelWatch = SentinelWatch()
+    let sentinelWatch: SentinelWatch
+    /// How many replicas of the primary the last lookup has shown. Sentinels also count those that are down.
+    var replicas = 0
     var partitionCheck = PartitionCheck.State.due
     private var lookups = (second: Int64(0), count: 0)
 
-    init(loop: EventLoop) { connectors = Connectors(loop: loop) }
+    init(loop: EventLoop) {
+        connectors = Connectors(loop: loop)
+        sentinelWatch = SentinelWatch(loop: loop)
+    }
 
     /// The connection to the Sentinel at this position of the URL.
     func sentinel(at index: Int) -> SentinelConnection {
@@ -32,6 +37,7 @@ final class KnownServers {
 
     /// Closes the connections that outlive lookups.
     func close() {
+        sentinelWatch.close()
         for sentinel in sentinels { sentinel.close() }
         urlQuery.take()?.close()
     }

@@ -19,6 +19,7 @@ final class SentinelLookup: Lookup {
     private var named: [Servers] = []
     private var failures: [LinkFailure] = []
     private var finish: Completion?
+    private var startedAt: Int64 = 0
 
     init(of name: String, at address: NodeAddress, known: KnownServers) {
         self.address = address
@@ -28,7 +29,7 @@ final class SentinelLookup: Lookup {
 
     func start(_ finish: @escaping Completion) {
         self.finish = finish
-        known.sentinelWatch.beginLookup(at: known.connectors.loop.time.nanoseconds)
+        startedAt = known.connectors.loop.time.nanoseconds
         let onSwitch = known.onSwitch == nil ? nil : receive
         let questions = ["GET-MASTER-ADDR-BY-NAME", "CKQUORUM", "MASTER"].map { ["SENTINEL", $0, name].words }
         for (index, sentinel) in address.members.enumerated() {
@@ -65,7 +66,8 @@ final class SentinelLookup: Lookup {
         let agreeing = named.filter { $0.primary.endpoint == named.last?.primary.endpoint }
         if agreeing.count >= needed {
             let servers = agreeing.first { !$0.isCutOff } ?? agreeing[0]
-            known.sentinelWatch.record(servers)
+            known.replicas = servers.knownReplicas
+            known.sentinelWatch.record(servers, askedAt: startedAt)
             end(with: .success(servers))
         } else if named.count + failures.count == all {
             let reasons = failures.map(\.reason) + named.map { "one Sentinel reports \($0.primary.endpoint)" }

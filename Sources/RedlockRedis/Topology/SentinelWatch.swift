@@ -1,33 +1,55 @@
 internal import RedlockCore
+internal import RedlockIO
 
-/// Whether the Sentinels may be promoting a replica that the primary no longer lists.
+/// Whether the Sentinels may be promoting a replica that the primary does not list.
 ///
-/// A client gives a missing replica up after two minutes, but the Sentinels may still promote it. If the client is then cut off together
-/// with the primary, nothing on its open connection would show that. The rule: *while no majority of the Sentinels confirms the primary,
-/// every replica that they know counts as listed.* Lookups use open connections, so a quota on new ones does not make them fail.
-struct SentinelWatch {
-    /// How long a lookup may take before it counts as failed, in nanoseconds.
-    private static let patience: Int64 = 1_000_000_000
+/// Sentinels remember a replica that is gone, and promote it if it comes back. If the client is then cut off together with the primary,
+/// nothing on its open connection shows that. The rule: *while the Sentinels know more replicas than follow, a probe is evidence only if a
+/// majority of them has named this primary within the last 1.5 s.* So the client asks them every second. It uses open connections for
+/// that, so a quota on new ones does not matter.
+final class SentinelWatch {
+    private static let interval = Nanoseconds.seconds(1)
+    private static let lifetime = Nanoseconds.milliseconds(1_500)
+    /// The lookups go on for this long after a probe, so that a client with few requests finds a recent answer too.
+    private static let idleTime = Nanoseconds.seconds(16)
 
-    private var knownReplicas = 0
-    /// The start of the first lookup since a majority last confirmed the primary; nil if there was none.
-    private var askedSince: Int64?
+    private let loop: EventLoop
+    /// The last answer of a majority, and when it was asked.
+    private var confirmed: (primary: NodeAddress.Endpoint, askedAt: Int64)?
+    /// Nil while no lookups are repeated.
+    private var repetition: (makeLookup: () -> SentinelLookup, until: Int64)?
+    private var lookup: SentinelLookup?
 
-    mutating func beginLookup(at now: Int64) { askedSince = askedSince ?? now }
+    init(loop: EventLoop) { self.loop = loop }
 
-    mutating func record(_ servers: Servers) {
-        knownReplicas = servers.knownReplicas
-        if !servers.isCutOff { askedSince = nil }
+    func record(_ servers: Servers, askedAt: Int64) {
+        confirmed = servers.isCutOff ? nil : (servers.primary.endpoint, askedAt)
     }
 
-    /// Adds the replicas that are missing from the answers to probes, as lagging ones.
-    func completing(_ answers: [Answer], at now: @autoclosure () -> Int64) -> [Answer] {
-        guard let askedSince, askedSince + Self.patience <= now() else { return answers }
-        return answers.map { answer in
-            guard case .identity(.server(var facts)) = answer else { return answer }
-            let shown = facts.replicas ?? .init(following: 0)
-            facts.replicas = .init(following: shown.following, lagging: max(shown.listed, knownReplicas) - shown.following)
-            return .identity(.server(facts))
-        }
+    func confirms(_ primary: NodeAddress.Endpoint) -> Bool {
+        guard let confirmed else { return false }
+        return confirmed.primary == primary && loop.time.nanoseconds <= confirmed.askedAt + Self.lifetime.count
+    }
+
+    /// Begins to repeat lookups, or goes on for longer.
+    func keepAsking(by makeLookup: @escaping () -> SentinelLookup) {
+        let wasIdle = repetition == nil
+        repetition = (makeLookup, loop.time.nanoseconds + Self.idleTime.count)
+        if wasIdle { askAgain() }
+    }
+
+    private func askAgain() {
+        let now = loop.time.nanoseconds
+        guard let repetition, now < repetition.until else { return close() }
+        lookup?.close()
+        lookup = repetition.makeLookup()
+        // The lookup records its result by itself.
+        lookup?.start { _ in }
+        loop.perform(at: now + Self.interval.count) { [self] in askAgain() }
+    }
+
+    func close() {
+        repetition = nil
+        lookup.take()?.close()
     }
 }

@@ -12,7 +12,7 @@ struct SlotMap {
     /// The most members that a client remembers.
     static let maximumMembers = 16
 
-    private var ranges: [(slots: ClosedRange<Int64>, owner: Member)] = []
+    private var ranges: [(slots: ClosedRange<Int64>, owner: Member, replicas: Int)] = []
     /// Some of the primaries and replicas.
     private(set) var members: [Member] = []
 
@@ -32,14 +32,14 @@ struct SlotMap {
                 // A member that has lost its address has the port 0. That concerns only its own slots.
                 continue
             }
-            ranges.append((first...last, owner))
+            ranges.append((first...last, owner, parts.count - 3))
             all.formUnion(parts[2...].compactMap { Member($0, from: sender) })
         }
         // A server that is alone does not know its host, and it may be behind a port mapping.
         if all.count == 1, case .list(let entry) = entries[0], case .list(let member) = entry.last,
             member.first == .text("")
         {
-            ranges = ranges.map { ($0.slots, Member(endpoint: sender, hostName: nil)) }
+            ranges = ranges.map { ($0.slots, Member(endpoint: sender, hostName: nil), 0) }
             return
         }
         members = Array((all.filter { $0.endpoint == sender } + all.shuffled()).prefix(Self.maximumMembers))
@@ -48,6 +48,9 @@ struct SlotMap {
     var shards: Int { Set(ranges.map(\.owner)).count }
 
     func owner(of slot: Int) -> Member? { ranges.first { $0.slots.contains(Int64(slot)) }?.owner }
+
+    /// The number of the owner's replicas that the cluster does not consider failed.
+    func replicas(of slot: Int) -> Int { ranges.first { $0.slots.contains(Int64(slot)) }?.replicas ?? 0 }
 }
 
 extension SlotMap.Member {

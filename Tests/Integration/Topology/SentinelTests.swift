@@ -125,6 +125,23 @@ struct SentinelTests {
         await redlock.shutdown()
     }
 
+    @Test("While the Sentinels know a replica that is gone, a holder needs them, but no new connections to the primary")
+    func forgottenReplica() async throws {
+        let set = try await LocalSentinels.start()
+        try await onOwnThread { try set.waitUntilWatched() }
+        let primary = set.servers.nodes[0]
+        set.servers.nodes[1].kill()
+        try await eventually("it is not listed") { primary.text("INFO", "replication").contains("connected_slaves:0") }
+        let (redlock, events) = try Redlock.withQuarantine([set.url])
+        let lease = try await redlock.acquire("r", ttl: .seconds(12), waitingUpTo: .seconds(30))
+        primary.command("CONFIG", "SET", "maxclients", "1")
+        try await eventually("it renews without dials") { events.events.count { $0.kind == .renewed } >= 2 }
+        for sentinel in set.sentinels.nodes.dropFirst() { sentinel.pause() }
+        #expect(await lease.waitForLoss()?.code == .lost)
+        await lease.release()
+        await redlock.shutdown()
+    }
+
     @Test("An isolated Sentinel is trusted only while all replicas are connected, or after SENTINEL RESET")
     func cutOff() async throws {
         let set = try await LocalSentinels.start(downAfter: 2_000)

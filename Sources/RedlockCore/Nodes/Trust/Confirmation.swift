@@ -57,9 +57,9 @@ struct Confirmation: Sendable {
     }
 
     /// Takes the replicas of a handshake or a probe. A server that hides its replicas lists none.
-    mutating func observe(_ listed: NodeFacts.Replicas?, askedAt: Instant) {
-        let isSuspect = replicas.observe(listed ?? .init(following: 0), askedAt: askedAt, reachedAt: reachedAt)
-        guard !isSuspect else { return dropEvidence() }
+    mutating func observe(_ facts: NodeFacts, askedAt: Instant) {
+        let isSuspect = replicas.observe(facts.replicas ?? .init(following: 0), askedAt: askedAt, reachedAt: reachedAt)
+        guard !isSuspect, !facts.mayBeReplaced else { return dropEvidence() }
         evidenceAt = askedAt
         confirmedAt = max(confirmedAt, askedAt)
     }

@@ -110,7 +110,7 @@ struct NodeTrust: Sendable {
         if let now = facts.incarnation, let earlier = before.seen?.incarnation, now != earlier {
             confirmation.replicas = ReplicaWatch()
         }
-        confirmation.observe(facts.replicas, askedAt: askedAt)
+        confirmation.observe(facts, askedAt: askedAt)
         if let policy = facts.evictionPolicy {
             warn(.eviction, report: .evicts(node: node, policy: policy), into: &batch)
         }
