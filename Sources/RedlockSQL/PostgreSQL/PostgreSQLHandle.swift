@@ -7,10 +7,13 @@ internal import RedlockCore
 /// An open connection of libpq. It is closed with its last reference. One thread at a time uses it.
 @safe final class PostgreSQLHandle: @unchecked Sendable {
     let pointer: OpaquePointer
-    /// A handle is made right after the name lookup.
-    let resolvedAt = BootClock.nanoseconds
+    /// The end of the name lookup.
+    let resolvedAt: Int64
 
-    private init(_ pointer: OpaquePointer) { unsafe self.pointer = unsafe pointer }
+    private init(_ pointer: OpaquePointer, resolvedAt: Int64) {
+        unsafe self.pointer = unsafe pointer
+        self.resolvedAt = resolvedAt
+    }
 
     deinit { unsafe libpq.PQfinish(pointer) }
 
@@ -23,12 +26,25 @@ internal import RedlockCore
     static func connect(to address: NodeAddress, name: String) throws(DialFailure) -> PostgreSQLHandle {
         if let failure = libpqLibrary.failure { throw DialFailure(failure, kind: .turnedAway) }
         guard address.otherMembers.isEmpty else { return try PrimarySearch.connect(to: address, name: name) }
-        let parameters = try parameters(for: address, name: name)
+        let hosts = try hosts(of: address)
+        let resolvedAt = BootClock.nanoseconds
+        // libpq goes on to the next address if one refuses the connection, but not if it is silent.
+        for first in hosts.indices {
+            let parameters = try parameters(for: address, hosts: hosts[first...], name: name)
+            if let handle = try connect(with: parameters, resolvedAt: resolvedAt) { return handle }
+        }
+        throw timedOut
+    }
+
+    /// Returns nil if an address does not accept the TCP connection in time.
+    private static func connect(with parameters: [(String, String)], resolvedAt: Int64) throws(DialFailure)
+        -> PostgreSQLHandle?
+    {
         let pointer = unsafe withCStrings(parameters.map(\.0)) { names in
             unsafe withCStrings(parameters.map(\.1)) { values in unsafe libpq.PQconnectStartParams(names, values, 0) }
         }
         guard let pointer = unsafe pointer else { throw DialFailure("out of memory") }
-        let handle = unsafe PostgreSQLHandle(pointer)
+        let handle = unsafe PostgreSQLHandle(pointer, resolvedAt: resolvedAt)
         _ = unsafe libpq.PQsetNoticeReceiver(pointer, { _, _ in }, nil)
         // Errors have their codes only with this, so libpq's own loop will not do.
         _ = unsafe libpq.PQsetErrorVerbosity(pointer, PQERRORS_VERBOSE)
@@ -37,9 +53,11 @@ internal import RedlockCore
             guard step != PGRES_POLLING_FAILED, unsafe libpq.PQstatus(pointer) != CONNECTION_BAD else {
                 throw PostgreSQLMessage.outage(unsafe String(cString: libpq.PQerrorMessage(pointer)!))
             }
-            let limit = unsafe libpq.PQstatus(pointer) == CONNECTION_STARTED ? tcpConnectTimeout : timeout
+            let isAccepted = unsafe libpq.PQstatus(pointer) != CONNECTION_STARTED
+            let limit = isAccepted ? timeout : tcpConnectTimeout
             guard handle.wait(for: step == PGRES_POLLING_READING ? POLLIN : POLLOUT, timeout: limit) else {
-                throw timedOut
+                if isAccepted { throw timedOut }
+                return nil
             }
             step = unsafe libpq.PQconnectPoll(pointer)
         }
@@ -53,8 +71,8 @@ internal import RedlockCore
         return unsafe poll(&entry, 1, timeout) != 0
     }
 
-    /// Of two parameters with the same name, the later one counts.
-    private static func parameters(for address: NodeAddress, name: String) throws(DialFailure) -> [(String, String)] {
+    /// The IP addresses of the host, in the resolver's order.
+    private static func hosts(of address: NodeAddress) throws(DialFailure) -> [String] {
         guard case .tcp(let host, let port) = address.endpoint else { return [] }
         let hosts: [String]
         switch SocketAddress.resolve(host: host, port: port, numeric: false) {
@@ -62,6 +80,15 @@ internal import RedlockCore
         case .failure(let error): throw DialFailure(error.description)
         }
         guard !hosts.isEmpty else { throw DialFailure("the host has no address") }
+        return hosts
+    }
+
+    /// Of two parameters with the same name, the later one counts.
+    private static func parameters(for address: NodeAddress, hosts: ArraySlice<String>, name: String)
+        throws(DialFailure)
+        -> [(String, String)]
+    {
+        guard case .tcp(let host, let port) = address.endpoint else { return [] }
         let tls = address.tls
         // libpq goes on without these files if it cannot find them.
         for case let file? in [tls?.certificate, address.libpqOptions["sslcrl"]] where unsafe access(file, R_OK) != 0 {
