@@ -17,7 +17,7 @@ extension NodeFindings {
         if server.hidesReplicas, server.notReady == nil, server.mode != .sentinel {
             let grant =
                 server.store == .redis
-                ? "" : " On MySQL, a user with the PROCESS privilege sees replicas in the Performance Schema."
+                ? "" : " On MySQL, turn performance_schema on, grant this user PROCESS, and then restart the clients."
             findings.append(
                 Finding(
                     .note, code: .hiddenReplicas, seen: "this user cannot see whether the server has replicas",
