@@ -1,19 +1,18 @@
 internal import RedlockCore
-internal import RedlockIO
 internal import RedlockPlatform
 
 /// Writes warnings and errors as lines of text, for programs that do not read events.
 ///
 /// A thread of its own does the writing, so a blocked descriptor delays no lock. The rule against floods: *in one minute, each kind of event
-/// gets ten lines at most, and no line is repeated.* The tenth line announces that limit, and the next one says how many were left out.
+/// gets ten lines at most, and no line is repeated. At the end of the minute, the last line that was left out follows, with their number.*
 final class WarningLog: Sendable {
     static let linesPerKind = 10
-    static let period = Nanoseconds.seconds(60)
+    private static let periodSeconds: UInt32 = 60
     /// How long the exit of the process waits for lines that are not written yet.
     private static let flushLimit = Nanoseconds.seconds(1)
 
     /// The log of all clients of this process. It is nil if standard error is closed, because a connection may then get its number.
-    static let standardError = fcntl(STDERR_FILENO, F_GETFD) < 0 ? nil : WarningLog(to: STDERR_FILENO, time: .machine)
+    static let standardError = fcntl(STDERR_FILENO, F_GETFD) < 0 ? nil : WarningLog(to: STDERR_FILENO)
 
     /// What makes two events of one kind the same warning. Their times and numbers may differ.
     private struct Subject: Hashable {
@@ -28,41 +27,52 @@ final class WarningLog: Sendable {
         }
     }
 
+    /// The lines of one kind in the current minute.
     private struct Quota {
-        var periodEnd = Int64.min
         var written: Set<Subject> = []
-        var leftOut = 0
+        var leftOut: (count: Int, last: Redlock.Event)?
 
-        /// Returns what to append to the line; nil if it is left out.
-        mutating func admit(_ subject: Subject, at now: Int64) -> String? {
-            if periodEnd <= now { self = Quota(periodEnd: now + period.count, leftOut: leftOut) }
-            guard written.count < linesPerKind, written.insert(subject).inserted else {
-                leftOut += 1
-                return nil
-            }
-            defer { leftOut = 0 }
-            let earlier = leftOut > 0 ? " (similar earlier lines left out: \(leftOut))" : ""
-            let later = written.count == linesPerKind ? " (further lines of this kind are left out for a minute)" : ""
-            return earlier + later
+        mutating func admit(_ event: Redlock.Event) -> Bool {
+            if written.count < linesPerKind, written.insert(Subject(event)).inserted { return true }
+            leftOut = ((leftOut?.count ?? 0) + 1, event)
+            return false
         }
     }
 
     private let descriptor: Int32
-    private let time: TimeSource
+    /// Empty between periods. A period begins with its first line.
     private let quotas = Locked<[Redlock.Event.Kind: Quota]>([:])
     /// Nil until the first line, so that a healthy process has no thread for it.
     private let queue = Locked<OutputQueue?>(nil)
 
-    init(to descriptor: Int32, time: TimeSource) {
-        self.descriptor = descriptor
-        self.time = time
-    }
+    init(to descriptor: Int32) { self.descriptor = descriptor }
 
     /// Writes the event if it is a warning or an error. It never blocks.
     func write(_ event: Redlock.Event) {
         guard event.severity >= .warning else { return }
-        let note = quotas.withLock { $0[event.kind, default: Quota()].admit(Subject(event), at: time.nanoseconds) }
-        guard let note else { return }
+        let (isFirst, isAdmitted) = quotas.withLock { ($0.isEmpty, $0[event.kind, default: Quota()].admit(event)) }
+        if isAdmitted { add(event) }
+        if isFirst { startPeriod() }
+    }
+
+    private func startPeriod() {
+        do {
+            try startThread("redlock-log") { [self] in
+                sleep(Self.periodSeconds)
+                endPeriod()
+            }
+        } catch {
+            endPeriod()
+        }
+    }
+
+    func endPeriod() {
+        for case let (count, last)? in quotas.withLock({ exchange(&$0, with: [:]) }).values.map(\.leftOut) {
+            add(last, note: " (delayed; the last of \(count) left out within a minute)")
+        }
+    }
+
+    private func add(_ event: Redlock.Event, note: String = "") {
         startedQueue()?.add("redlock: \(event.severity): \(event.description.printable)\(note)\n")
     }
 
@@ -78,5 +88,8 @@ final class WarningLog: Sendable {
         }
     }
 
-    private func flush() { queue.withLock { $0 }?.flush(atMost: Self.flushLimit.count) }
+    private func flush() {
+        endPeriod()
+        queue.withLock { $0 }?.flush(atMost: Self.flushLimit.count)
+    }
 }

@@ -32,6 +32,6 @@ struct Interruption: Sendable {
         guard change != .zero else { return }
         total = spent(by: request, at: context) + change
         end = estimate
-        request.deadline = max(request.deadline, now) + change
+        if request.deadline < .distantFuture { request.deadline = max(request.deadline, now) + change }
     }
 }

@@ -41,6 +41,18 @@ struct StillWaitingTests {
         candidate.cancel()
     }
 
+    @Test("A candidate still warns after it has waited for a reconnect")
+    func afterReconnect() async throws {
+        nodes[0].stop()
+        await clock.advance(by: .zero)
+        let candidate = immediateTask { try await redlock.lead("leader") { _ in } }
+        await clock.advance(by: .seconds(1))
+        nodes[0].refuse(with: "ERR busy")
+        nodes[0].start()
+        #expect(await warnings(whileRefusingWith: "ERR busy").contains { $0.contains("busy") })
+        candidate.cancel()
+    }
+
     @Test("A server whose errors all differ causes a limited number of warnings")
     func limit() async throws {
         nodes[0].refuse(with: "ERR 0")

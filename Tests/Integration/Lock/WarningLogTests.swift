@@ -1,5 +1,3 @@
-import RedlockCore
-import RedlockIO
 import RedlockPlatform
 import RedlockServers
 import RedlockTestSupport
@@ -46,22 +44,21 @@ struct WarningLogTests {
 
     @Test("In a minute, a line is not repeated, and each kind has ten lines at most")
     func flood() async throws {
-        let (output, time) = (try UnreadOutput(), ManualTime())
-        let log = WarningLog(to: output.end, time: .manual(time))
+        let output = try UnreadOutput()
+        let log = WarningLog(to: output.end)
         log.write(event(.nodeConnected, "no warning"))
         for number in 0..<100 { for _ in 0..<2 { log.write(event(.refused, "\(number)")) } }
         log.write(event(.nodeStalled, "two\nlines"))
-        await time.advance(by: WarningLog.period.count)
+        log.endPeriod()
         log.write(event(.refused, "0"))
         log.write(event(.lost, "end"))
         let lines = await lines(of: output, through: "end")
-        #expect(lines.count == WarningLog.linesPerKind + 3)
-        #expect(lines[WarningLog.linesPerKind - 1].hasSuffix("(further lines of this kind are left out for a minute)"))
-        #expect(lines.first == "redlock: error: refused: 0")
+        #expect(lines.prefix(10) == (0..<10).map { "redlock: error: refused: \($0)" }[...])
         #expect(
-            lines.suffix(3).dropLast() == [
+            lines.dropFirst(10).dropLast() == [
                 #"redlock: warning: node stalled: two\nlines"#,
-                "redlock: error: refused: 0 (similar earlier lines left out: 181)",
+                "redlock: error: refused: 99 (delayed; the last of 190 left out within a minute)",
+                "redlock: error: refused: 0",
             ])
     }
 
@@ -69,7 +66,7 @@ struct WarningLogTests {
     func blocked() async throws {
         let output = try UnreadOutput()
         output.fill()
-        let log = WarningLog(to: output.end, time: .machine)
+        let log = WarningLog(to: output.end)
         log.write(event(.lost, "first"))
         log.write(event(.lost, "end"))
         #expect(await lines(of: output, through: "end").count == 2)
