@@ -20,7 +20,7 @@ extension Redlock {
         }
         guard let result else { return nil }
         do { try await lease.releaseAfterWork() } catch { throw error.replacing(result) }
-        return try result.mapError { lease.loss?.replacing(result) ?? $0 }.get()
+        return try result.mapError { (lease.loss ?? $0 as? RedlockError)?.replacing(result) ?? $0 }.get()
     }
 
     /// Runs `body` in a task of its own, which is cancelled if the lease is lost or the caller is cancelled.

@@ -92,8 +92,8 @@ public struct RedlockError: Error, Hashable, Sendable {
     public var resource: Redlock.Resource? { parts.resource }
     /// The vote of each node; empty if no node was asked.
     public var votes: [Redlock.NodeVote] { parts.votes }
-    /// How the body ended, if this error is thrown in place of its result: `success` if it returned, and otherwise the error that it threw.
-    /// Nil if no body ran. `==` ignores it.
+    /// How the body of the call that throws this error has ended: `success` if it returned, and otherwise the error that it threw, which may be
+    /// that of a nested lock. Nil if the body did not start. `==` ignores it.
     ///
     /// With `lost` and `shutDown`, it tells a charge that was committed from one that was declined or cancelled.
     public var bodyResult: Result<Void, any Error>? {

@@ -71,7 +71,7 @@ extension Redlock {
             hasReturned = true
             // A body that was asked to stop, or has checked its lease, may have stopped half-way.
             try Task.checkCancellation()
-            guard lease.isValid else { throw lease.endedEarly.replacing(.success(())) }
+            guard lease.isValid else { throw lease.endedEarly }
             return value
         }
         if let timer { lease.driver.post(.cancelPause(timer)) }
@@ -82,7 +82,7 @@ extension Redlock {
             let loss = await lease.lossOrLapse()
             let wasStopped = loss.map { $0.code == .shutDown } ?? Task.isCancelled
             outcome = wasStopped ? .interrupted : .failed(reason: loss?.message ?? "\(error)")
-            result = .failure(loss?.replacing(bodyResult) ?? error)
+            result = .failure((loss ?? error as? RedlockError)?.replacing(bodyResult) ?? error)
         }
         do { try await holder.finish(outcome) } catch { result = .failure(error.replacing(bodyResult)) }
         return (outcome, result)

@@ -42,6 +42,17 @@ struct BodyResultTests {
         try #require(error?.bodyResult).get()
     }
 
+    @Test("The loss of a nested lock is a failure of the outer body", arguments: Call.allCases)
+    func nested(call: Call) async throws {
+        let nodes = InMemoryNodes(1, clock: clock)
+        let redlock = try Redlock(nodes: nodes)
+        let error = await error(of: call, by: redlock) {
+            try await redlock.withLock("inner", waitingUpTo: .zero) { _ in nodes.deleteKey("inner") }
+        }
+        let inner = #expect(throws: RedlockError.self) { try error?.bodyResult?.get() }
+        try #require(inner?.bodyResult).get()
+    }
+
     @Test("`shutDown` keeps the error of the body, and has no result if no body ran", arguments: Call.allCases)
     func shutDown(call: Call) async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(1, clock: clock))
