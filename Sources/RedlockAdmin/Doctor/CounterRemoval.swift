@@ -96,7 +96,21 @@ package struct CounterRemoval: Sendable {
     private func forget(
         _ page: [[UInt8]], of keys: KeySpace, connection: inout BlockingConnection, report: inout Report
     ) throws(ProbeFailure) {
-        let names = [keys.lowWaterMark] + page.filter { Self.isCounter($0, of: keys) }
+        var cutoff = cutoff
+        // On a single server, a client without the prefix's hash tag can use the same keys, and it reads the common mark.
+        if case let common = KeySpace().lowWaterMark, !keys.isOnCluster, keys.lowWaterMark != common {
+            try runScript(on: [common], cutoff: cutoff, connection: &connection, report: &report)
+            guard report.failure == nil else { return }
+            cutoff = min(cutoff, report.lowWaterMark)
+        }
+        let counters = page.filter { Self.isCounter($0, of: keys) }
+        try runScript(on: [keys.lowWaterMark] + counters, cutoff: cutoff, connection: &connection, report: &report)
+    }
+
+    /// - Parameter names: A low-water mark, and the counters that it is to replace.
+    private func runScript(
+        on names: [[UInt8]], cutoff: Int64, connection: inout BlockingConnection, report: inout Report
+    ) throws(ProbeFailure) {
         let arguments = [String(cutoff), String(age.count / 1_000), isDry ? "1" : "0"]
         let command: [[UInt8]] =
             ["EVAL", Script.forgetCounters.source, String(names.count)].words + names + arguments.words
