@@ -25,13 +25,19 @@ extension RunCommand {
             policy: once.policy, configuration: redlock.configuration)
         if let warning = once.lateStartWarning { log.warning(warning, event: "lateStart") }
         let waitEnd = ContinuousClock.now + options.wait
+        var lastFailure: Outcome?
         while true {
             let start: RunStart<Lease>
             do {
                 start = try await begin(&request, within: waitEnd - .now, once: once)
-            } catch let error as RedlockError where error.code == .heldByAnother && !once.isRerun {
-                guard try await skipsAfterWait(request, once: once) else { throw error }
-                return .skipped(exitCode: 0)
+            } catch let error as RedlockError {
+                if error.code == .heldByAnother, !once.isRerun, try await skipsAfterWait(request, once: once) {
+                    return .skipped(exitCode: 0)
+                }
+                // The exit code of a refusal would hide that the program has run.
+                guard let lastFailure else { throw error }
+                if error.code != .heldByAnother { log.givingUp(request.run, reason: error.description) }
+                return lastFailure
             }
             switch start {
             case .declined(let reason):
@@ -49,6 +55,7 @@ extension RunCommand {
                     return outcome
                 }
                 if case .ran(let end, _?) = outcome { log.warning(end.lossHint, event: "startsAgain") }
+                lastFailure = outcome
                 job.prepareNextRun()
             }
         }

@@ -23,7 +23,7 @@ struct Supervisor {
     /// How long descendants may take to end by themselves. Helpers such as `tee` end when the command's exit closes their input.
     static let settlingTime = Duration.milliseconds(500)
     /// For how long SIGKILL is repeated. A process may fork just before the signal, and one that hangs in the kernel never ends.
-    static let killTimeout = Duration.milliseconds(500)
+    static let killTimeout = Duration.seconds(3)
     static let terminationSignals = [SIGHUP, SIGINT, SIGQUIT, SIGTERM]
     /// HUP and QUIT often have other meanings, such as a reload or a thread dump.
     private static let stopSignals = [SIGINT, SIGTERM]
@@ -41,6 +41,8 @@ struct Supervisor {
     /// How this program ends in place of exit code 0, because it has signalled descendants that outlived the command.
     private var cutShortExit: Exit?
     private var killTime: ContinuousClock.Instant?
+    /// When SIGKILL was first sent. It is later than `killTime` if this program was paused.
+    private var firstKill: ContinuousClock.Instant?
     private var noticeTime: ContinuousClock.Instant?
 
     init(_ rules: Rules) { self.rules = rules }
@@ -187,14 +189,17 @@ extension Supervisor {
 
     /// A leader never gives up, because its next run must not start beside the processes of this one.
     private func hasGivenUpKilling(at now: ContinuousClock.Instant) -> Bool {
-        guard let killTime, !rules.isLeader else { return false }
-        return killTime + Self.killTimeout <= now
+        guard let firstKill, !rules.isLeader else { return false }
+        return firstKill + Self.killTimeout <= now
     }
 
     private mutating func dueActions(at now: ContinuousClock.Instant) -> [Action] {
         var actions: [Action] = []
         // This includes the last check, which may be the first after the grace period if this program was paused.
-        if let killTime, killTime <= now { actions.append(.killAll) }
+        if let killTime, killTime <= now {
+            firstKill = firstKill ?? now
+            actions.append(.killAll)
+        }
         if needsLock, let time = noticeTime, time <= now {
             noticeTime = nil
             actions.append(.report(delay))

@@ -187,6 +187,15 @@ struct OnceTests {
         withExtendedLifetime(folder) {}
     }
 
+    @Test("If the retry gets no lock, the exit code is that of the failed attempt")
+    func retryWithoutLock() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = "redis-cli -u $REDLOCK_NODES SET r taken PX 600000; exit 9"
+        try await cluster.expect(
+            "$RUN --every 366d --wait 5s -E 0 --retry-delay 1ms r -- sh -c '\(program)' </dev/null", exits: 9,
+            saying: "giving up")
+    }
+
     @Test("A manual start of a completed run suggests --rerun, and an on-time start prints nothing")
     func byHand() async throws {
         let cluster = try await startCluster(nodes: 1)

@@ -163,7 +163,9 @@ struct SupervisorTests {
             Row(.leader, .exit(0), .checked(.work), .lockLost, does: []),
             Row(.plain, .started, .lockLost, .checked(.work), after: grace - .milliseconds(1), does: []),
             Row(.plain, .started, .lockLost, .checked(.work), after: grace, does: [.killAll]),
-            Row(.plain, .started, .lockLost, .exit(0), .checked(.work), after: grace * 2, does: [.killAll]),
+            Row(
+                .plain, .started, .lockLost, .exit(0), .checked(.work), after: grace * 2,
+                does: [.killAll, .report(.gracePeriod)]),
             Row(.plain, .started, .outOfTime, does: [.killAll]),
             Row(.plain, .started, .outOfTime, .checked(.work), does: [.killAll]),
         ])
@@ -249,7 +251,10 @@ struct SupervisorTests {
     @Test("A process that outlives SIGKILL is a survivor", arguments: [Supervisor.Remains.work, .nothing])
     func survivors(remains: Supervisor.Remains) {
         var supervisor = Supervisor(.recorded, after: [.started, .lockLost, .exit(0, leaving: .work)])
-        _ = supervisor.handle(.checked(remains), at: start + grace + Supervisor.killTimeout)
+        // This program was paused, so the first SIGKILL is late.
+        _ = supervisor.handle(.checked(.work), at: start + grace * 2)
+        #expect(supervisor.verdict == nil)
+        _ = supervisor.handle(.checked(remains), at: start + grace * 2 + Supervisor.killTimeout)
         #expect(supervisor.verdict == .lost && supervisor.hasSurvivors == (remains == .work))
     }
 
