@@ -6,7 +6,7 @@
 /// | The write | Why it is not safe | When it is due |
 /// | --- | --- | --- |
 /// | a release without an answer | a node that hangs may wake, and apply an old SET | first on the next connection |
-/// | a release that has failed, or has found nothing while its SET was unanswered | the key may be there, or may still come | after 1, 2, 4, 8 and 16 s |
+/// | a release that has failed, or whose SET was unanswered on an earlier connection | the key may be there, or may still come | after 1, 2, 4, 8 and 16 s |
 /// | any write of the last 10 s | a promoted replica misses the last writes of its primary | when the node has lost data |
 ///
 /// Repeating a release is always safe, because it deletes only the key with its own owner ID. An older record is not repeated, because it
@@ -75,7 +75,8 @@ struct Outbox: Sendable {
     private mutating func planRetry(of release: Write, after answer: Answer, at now: Instant) {
         let owner = release.command.ownerID
         let hasFailed = answer.errorKind != nil && answer.errorKind != .denied
-        let mayBeEarly = unansweredOwners.contains(owner) && answer.vote.lacksKey
+        // Even a release that has found the key may be early, because a repair may have set that key.
+        let mayBeEarly = unansweredOwners.contains(owner)
         guard hasFailed || mayBeEarly, release.retries < retries.count else {
             unansweredOwners.remove(owner)
             return

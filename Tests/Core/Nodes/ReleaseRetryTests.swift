@@ -50,6 +50,7 @@ struct ReleaseRetryTests {
             #expect(script.execute(acquire, on: 0) == .granted)
             script.run(for: .seconds(2))
             #expect(!script.hasKey(0))
+            script.run(for: .seconds(32))
             #expect(script.nextDeadline == .distantFuture)
         }
     }
