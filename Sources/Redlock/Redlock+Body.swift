@@ -8,7 +8,8 @@ extension Redlock {
     /// Runs `body` under the lease, and releases it.
     ///
     /// - Returns: Nil if the lease was over before `body` began: it did not run, and the lease is not released.
-    /// - Throws: The loss of the lease, or else the error of `body`. During a shutdown, `shutDown` replaces that error.
+    /// - Throws: The loss of the lease, or else the error of `body`. During a shutdown, `shutDown` replaces that error. Every
+    ///   ``RedlockError`` gets the result of this body.
     func run<Held, Value>(
         _ body: (Held) async throws -> Value, under lease: Held, kind: LockKind<Held>,
         isolation: isolated (any Actor)?

@@ -1,8 +1,9 @@
+import RedlockTestSupport
 import Testing
 
 @testable import RedlockCLI
 
-@Suite("Retry, skip or give up")
+@Suite("Retry, skip or give up", .throttled(.computation))
 struct RunDecisionTests {
     private static let pause = Duration.seconds(10)
     private static let hour = Duration.seconds(3_600)

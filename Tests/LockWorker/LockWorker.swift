@@ -16,7 +16,7 @@ import Synchronization
 ///     LockWorker once NODES RESOURCE NODE_TIMEOUT_MS tries once when a line comes
 ///     LockWorker contend NODES RESOURCE TASKS MS WORK_US
 ///                                                    takes the lock again and again for a while, and says when
-///     LockWorker fail JOB                            runs a job that throws, on the nodes of the environment
+///     LockWorker fail JOB [RUNS]                     runs a job that throws, on the nodes of the environment
 ///     LockWorker kinds NODES FOLDER                  takes locks of all kinds, and checks them by files in the folder
 ///     LockWorker foreign NODES FOLDER                the same as a client that follows the Redis documentation
 @main
@@ -28,7 +28,7 @@ struct LockWorker {
 
     static func main() async throws {
         let arguments = Array(CommandLine.arguments.dropFirst())
-        if arguments[0] == "fail" { return try await fail(arguments[1]) }
+        if arguments[0] == "fail" { return try await fail(arguments[1], runs: Int(arguments.last!) ?? 1) }
         let nodes = arguments[1].split(separator: ",").map(String.init)
         var configuration = Redlock.Configuration()
         // The tests read standard error together with the answers.
@@ -85,11 +85,13 @@ struct LockWorker {
         await redlock.shutdown()
     }
 
-    private static func fail(_ job: String) async throws {
+    private static func fail(_ job: String, runs: Int) async throws {
         struct Jammed: Error {}
         let redlock = try Redlock.fromEnvironment()
         if job == "observed" { _ = redlock.events() }
-        _ = try? await redlock.once(job, run: "1", waitingUpTo: patience) { _ in throw Jammed() }
+        for run in 1...runs {
+            _ = try? await redlock.once(job, run: ScheduledRun("\(run)"), waitingUpTo: patience) { _ in throw Jammed() }
+        }
     }
 
     private static func count(_ redlock: Redlock, _ resource: Resource, file: String, tasks: Int) async throws {

@@ -18,7 +18,7 @@ extension Driver {
     /// Starts a timer for a warning, unless the body of the lease has ended by then. Any thread may call it.
     @discardableResult
     func warnIfBodyRuns(under lock: LockID, after delay: Nanoseconds, reason: String) -> Pause {
-        let timer = Pause(until: clock.now() + delay) { [self] in
+        let timer = Pause(until: clock.now() + delay, isInterruptible: false) { [self] in
             guard callers.lease(of: lock)?.withLock({ $0.hasBodyEnded }) == false,
                 var event = event(.stillRunning, about: lock)
             else { return }

@@ -7,7 +7,6 @@ internal import RedlockPlatform
 /// gets ten lines at most, and no line is repeated. At the end of the minute, the last line that was left out follows, with their number.*
 final class WarningLog: Sendable {
     static let linesPerKind = 10
-    private static let periodSeconds: UInt32 = 60
     /// How long the exit of the process waits for lines that are not written yet.
     private static let flushLimit = Nanoseconds.seconds(1)
 
@@ -40,12 +39,16 @@ final class WarningLog: Sendable {
     }
 
     private let descriptor: Int32
+    private let periodSeconds: UInt32
     /// Empty between periods. A period begins with its first line.
     private let quotas = Locked<[Redlock.Event.Kind: Quota]>([:])
     /// Nil until the first line, so that a healthy process has no thread for it.
     private let queue = Locked<OutputQueue?>(nil)
 
-    init(to descriptor: Int32) { self.descriptor = descriptor }
+    init(to descriptor: Int32, periodSeconds: UInt32 = 60) {
+        self.descriptor = descriptor
+        self.periodSeconds = periodSeconds
+    }
 
     /// Writes the event if it is a warning or an error. It never blocks.
     func write(_ event: Redlock.Event) {
@@ -58,7 +61,7 @@ final class WarningLog: Sendable {
     private func startPeriod() {
         do {
             try startThread("redlock-log") { [self] in
-                sleep(Self.periodSeconds)
+                sleep(periodSeconds)
                 endPeriod()
             }
         } catch {

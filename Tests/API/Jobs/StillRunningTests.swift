@@ -39,6 +39,17 @@ struct StillRunningTests {
         #expect(warnings.withLock { $0.count } == 1)
     }
 
+    @Test("A body that ignores a shutdown is reported")
+    func shutdown() async throws {
+        try await redlock.withLock("r", waitingUpTo: .zero) { lease in
+            await redlock.shutdown()
+            await lease.waitForLoss()
+            await clock.advance(by: .zero)
+            await clock.advance(by: .seconds(6))
+        }
+        #expect(warnings.withLock { $0.count } == 1)
+    }
+
     @Test("A scheduled run that lasts until the next one is due is reported", arguments: [50, 70])
     func nextRun(seconds: Int) async throws {
         let schedule = try Schedule.every(.seconds(60))

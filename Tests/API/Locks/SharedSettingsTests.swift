@@ -2,7 +2,7 @@ import Redlock
 import RedlockTestSupport
 import Testing
 
-@Suite("The settings that the library shares with the command")
+@Suite("The settings that the library shares with the command", .throttled(.computation))
 struct SharedSettingsTests {
     private func settings(_ variables: [String: String]) throws(RedlockError)
         -> (nodes: Redlock.NodeList, configuration: Redlock.Configuration)

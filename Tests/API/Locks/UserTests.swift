@@ -129,6 +129,7 @@ struct UnitTests {
         let nodes = InMemoryNodes(3)
         nodes.holdAsAnotherClient("early", for: .seconds(60))
         let redlock = try Redlock(nodes: nodes, configuration: .init(keyPrefix: "lock:"))
+        _ = try Redlock(nodes: nodes, configuration: .init(keyPrefix: "other:"))
         nodes.holdAsAnotherClient("late", for: .seconds(60))
         for name in ["early", "late"] {
             #expect(try await redlock.withLockIfAvailable(name) { _ in true } == nil)

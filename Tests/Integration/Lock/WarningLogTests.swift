@@ -26,6 +26,7 @@ struct WarningLogTests {
             "\(worker) quietly >/dev/null", saying: "redlock: error: run failed 'quietly'", "Jammed")
         #expect(cluster.hasKey("app:quietly:redlock-job"))
         #expect(try await cluster.expect("\(worker) observed").isEmpty)
+        try await cluster.expect("\(worker) dozen 12", saying: "the last of 2 left out")
         try await cluster.expect("\(worker) closed 2>&-")
     }
 
@@ -60,6 +61,14 @@ struct WarningLogTests {
                 "redlock: error: refused: 99 (delayed; the last of 190 left out within a minute)",
                 "redlock: error: refused: 0",
             ])
+    }
+
+    @Test("A period ends by itself")
+    func period() async throws {
+        let output = try UnreadOutput()
+        let log = WarningLog(to: output.end, periodSeconds: 1)
+        for _ in 0..<100 { log.write(event(.lost, "again")) }
+        _ = await lines(of: output, through: "left out within a minute)")
     }
 
     @Test("An output that nobody reads blocks no writer")
