@@ -117,6 +117,7 @@ extension CounterRemoval.Report {
             text += ", \(implausible) above 2^52 (see docs/operations/maintenance.md#correcting-a-fencing-counter)"
         }
         if others > 0 { text += ", \(others) non-numeric keys kept" }
+        if otherTags > 0 { text += ", \(otherTags) kept because their hash tag is not that of --key-prefix" }
         return text
     }
 
@@ -131,6 +132,7 @@ extension CounterRemoval.Report {
         object.add("deleted", value: deleted)
         object.add("implausible", value: implausible)
         object.add("others", value: others)
+        object.add("other_tags", value: otherTags)
         object.add("finished", value: failure == nil)
         object.add("failure", value: failure)
         return object.text

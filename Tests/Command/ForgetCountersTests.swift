@@ -14,7 +14,7 @@ struct ForgetCountersTests {
     func hashTag() async throws {
         let cluster = try await startCluster(nodes: 1)
         for key in ["{app}:r:fencing", "{app}:r}:fencing"] { cluster.onAll("SET", key, "1700000000000000") }
-        try await cluster.expect("$R admin forget-counters --older-than 30d", saying: "0 deleted")
+        try await cluster.expect("$R admin forget-counters --older-than 30d", saying: "0 deleted", "2 kept because")
         cluster.onAll("DEL", "redlock:fencing-low-water-mark")
         try await cluster.expect("$R admin forget-counters --older-than 30d --key-prefix '{app}:'", saying: "2 deleted")
         #expect(cluster.hasKey("redlock:fencing-low-water-mark"), "a client without a prefix may lock '{app}:r' too")

@@ -39,6 +39,8 @@ package struct CounterRemoval: Sendable {
         /// The number of keys that end like the key of a fencing counter, but hold no number or cannot be read by the
         /// user. They are kept.
         package var others: Int64 = 0
+        /// The number of counters under the prefix that have another hash tag. They are kept.
+        package var otherTags: Int64 = 0
         /// Why the removal stopped early; nil if all keys were checked.
         package var failure: String?
 
@@ -101,9 +103,12 @@ package struct CounterRemoval: Sendable {
         if case let common = KeySpace().lowWaterMark, !keys.isOnCluster, keys.lowWaterMark != common {
             try runScript(on: [common], cutoff: cutoff, connection: &connection, report: &report)
             guard report.failure == nil else { return }
+            // The second script must delete no counter that is above the common mark.
             cutoff = min(cutoff, report.lowWaterMark)
         }
         let counters = page.filter { Self.isCounter($0, of: keys) }
+        report.otherTags += Int64(
+            page.count { $0.starts(with: keys.tag + keys.prefix) && !Self.isCounter($0, of: keys) })
         try runScript(on: [keys.lowWaterMark] + counters, cutoff: cutoff, connection: &connection, report: &report)
     }
 
