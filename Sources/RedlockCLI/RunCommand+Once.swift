@@ -5,7 +5,7 @@ import RedlockIO
 import RedlockJobs
 import RedlockPlatform
 
-// `redlock run` with `--schedule`, `--every` or `--once`. RunDecisions.swift decides whether to retry, skip or give up.
+// `redlock run` with `--schedule`, `--every` or `--once`. RunDecisions.swift has the reasons for giving a run up.
 
 extension RunCommand {
     /// The environment variables with the name of the run and the number of the attempt.
@@ -31,7 +31,7 @@ extension RunCommand {
             do {
                 start = try await begin(&request, within: waitEnd - .now, once: once)
             } catch let error as RedlockError {
-                if error.code == .heldByAnother, !once.isRerun, try await skipsAfterWait(request, once: once) {
+                if error.code == .heldByAnother, !once.isRerun, await skipsAfterWait(request, once: once) {
                     return .skipped(exitCode: 0)
                 }
                 // The exit code of a refusal would hide that the program has run.
@@ -62,8 +62,8 @@ extension RunCommand {
     }
 
     /// Says what has become of a run whose wait has ended behind another holder. Returns whether to exit with 0.
-    private func skipsAfterWait(_ request: JobRequest, once: OnceOptions) async throws -> Bool {
-        let status = try await redlock.jobStatus(of: options.resource)
+    private func skipsAfterWait(_ request: JobRequest, once: OnceOptions) async -> Bool {
+        let status = try? await redlock.jobStatus(of: options.resource)
         let wait = ExpiredWait(
             isScheduled: once.timetable != nil, isDone: status?.lastSuccess?.run == request.run.name,
             isRunningElsewhere: status?.running?.run == request.run.name,

@@ -187,6 +187,17 @@ struct OnceTests {
         withExtendedLifetime(folder) {}
     }
 
+    @Test("A failure that could not be stored is printed once")
+    func retryAfterOutage() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start(
+            "$RUN --every 366d --wait 1h --retry-delay 1ms r -- sh -c '[ $REDLOCK_ATTEMPT = 2 ] || "
+                + "! redis-cli -u $REDLOCK_NODES CONFIG SET maxmemory 1' </dev/null")
+        await job.skip(to: "attempt 1 of run")
+        cluster.onAll("CONFIG", "SET", "maxmemory", "0")
+        #expect(await !job.expect(exit: 0).joined().contains("attempt 1 of run"))
+    }
+
     @Test("If the retry gets no lock, the exit code is that of the failed attempt")
     func retryWithoutLock() async throws {
         let cluster = try await startCluster(nodes: 1)
