@@ -21,7 +21,10 @@ enum CheckCommand {
             See the project's adapter guide for the protocol of --client.
             \(ruleList)
 
-            exit: 0 no required rule failed, 1 one failed, 2 one was inconclusive,
+            Any rule fails if a renewal fails on healthy nodes, or if the library could have
+            prevented a second holder.
+
+            exit: 0 no rule failed, 1 one failed, 2 a required one was inconclusive,
               64 wrong usage, or the adapter fails in the first rule
 
             Example:

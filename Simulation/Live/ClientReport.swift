@@ -11,6 +11,8 @@ struct ClientReport: Hashable, Sendable {
         /// `value` is the end of validity.
         case extended
         case notExtended = "not-extended"
+        /// An ``Adapter`` reported a renewal after its lease had ended.
+        case renewedTooLate = "renewed-too-late"
         case lost
         /// The holder releases the lease and no longer relies on it. `value` is the end of validity that the lease had.
         case releasing

@@ -91,8 +91,7 @@ enum WireOwnerID {
     static func find(in words: [[UInt8]], resources: [[UInt8]: Int]) -> Match? {
         // The values of other libraries have any form, and their keys may have a prefix.
         if words.count > 3, String(decoding: words[0], as: UTF8.self).uppercased() == "SET" {
-            guard let resource = LiveKeys.resource(in: String(decoding: words[1], as: UTF8.self)),
-                resource < resources.count
+            guard let resource = LiveKeys.resource(in: words[1]), resource < resources.count
             else { return nil }
             return Match(
                 ownerID: String(decoding: words[2].prefix(length), as: UTF8.self), resource: resource, isRelease: false)

@@ -6,6 +6,8 @@ extension LinkProxy {
     enum WireEvent: Sendable {
         /// An owner ID was sent with a command.
         case ownerID(WireOwnerID.Match, node: Int)
+        /// Any command was sent. `resource` is nil if the command names no lock.
+        case command(resource: Int?, node: Int)
         /// A command on this resource was delivered from a connection that the client had given up.
         case late(resource: Int, node: Int)
     }
@@ -22,9 +24,11 @@ extension LinkProxy {
                 return { bytes, time in
                     var touched: Int?
                     sniffer.feed(bytes) { words in
-                        guard let match = WireOwnerID.find(in: words, resources: resources) else { return }
-                        touched = match.resource
-                        seen(.ownerID(match, node: node), time)
+                        if let match = WireOwnerID.find(in: words, resources: resources) {
+                            touched = match.resource
+                            seen(.ownerID(match, node: node), time)
+                        }
+                        seen(.command(resource: words.lazy.compactMap(LiveKeys.resource).first, node: node), time)
                     }
                     return touched
                 }

@@ -8,8 +8,9 @@ enum LiveKeys {
     static func key(of resource: Int) -> String { "\(stem)\(resource)" }
 
     /// The resource whose name this key contains.
-    static func resource(in key: String) -> Int? {
-        key.ranges(of: stem).last.flatMap { Int(key[$0.upperBound...].prefix(while: \.isNumber)) }
+    static func resource(in key: [UInt8]) -> Int? {
+        guard let end = key.firstRange(of: stem.utf8)?.upperBound else { return nil }
+        return Int(String(decoding: key[end...], as: UTF8.self).prefix(while: \.isNumber))
     }
 
     static func counterKey(of resource: Int) -> String {

@@ -157,7 +157,7 @@ struct LiveReading {
                 add(.counterLost(node: node, resource: resource, nil), at: record.at)
             }
         case .promoted(let node): add(.nodeIsReplica(node, false), at: record.at)
-        case .expiry: break
+        case .expiry, .command: break
         case .strangeExpiry(let node, let resource, let left):
             let expiry = left < 0 ? "has no expiry" : "expires in \(left) ms, later than the library would set"
             add(
@@ -188,7 +188,7 @@ struct LiveReading {
         let caller = client * options.workersPerClient + report.worker
         let id = LeaseID(client: client, epoch: record.epoch, number: report.hold)
         switch report.kind {
-        case .ready, .ended, .adapterFailed: return
+        case .ready, .ended, .adapterFailed, .renewedTooLate: return
         case .skipped:
             let step = TraceRecord(.skipped, at: moment(report.at), client: client, text: report.text)
             verdict.outcome.skippedSteps.append(step)

@@ -8,6 +8,8 @@ struct LiveRecord: Sendable {
         case clientPaused(Bool)
         /// An owner ID was sent to a node for the first time, in a command that is not a release.
         case attempt(ownerID: String, resource: Int)
+        /// A client of a scripted run sent a command. `resource` is nil if the command names no lock.
+        case command(node: Int, resource: Int?)
         /// A command was delivered after its client had closed the connection.
         case lateCommand(resource: Int, node: Int)
         /// The owner ID that a node has for a resource from now on, according to a probe.

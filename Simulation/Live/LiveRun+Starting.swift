@@ -152,11 +152,14 @@ extension LiveRun {
         }
         let proxy = try LinkProxy(links: links, certificate: certificate)
         let resources = LiveKeys.resourcesByKey(count: options.resources)
-        try proxy.start(of: client, seed: schedule.seed, resources: resources) { [history] event, time in
+        try proxy.start(of: client, seed: schedule.seed, resources: resources) { [history, options] event, time in
             switch event {
             case .ownerID(let match, _):
                 guard !match.isRelease else { return }
                 history.recordAttempt(ownerID: match.ownerID, resource: match.resource, client: client, at: time)
+            case .command(let resource, let node):
+                guard options.scripted else { return }
+                history.add(LiveRecord(.command(node: node, resource: resource), at: time, client: client))
             case .late(let resource, let node):
                 history.add(LiveRecord(.lateCommand(resource: resource, node: node), at: time, client: client))
             }

@@ -137,7 +137,9 @@ final class Adapter: LockUnderTest {
         guard lease.take(event, validUntil: now + (validity ?? AdapterLease.longestValidity)) else {
             refuse("answer each acquire once, with granted, busy or failed; only a grant can be renewed or lost")
         }
-        if event == .renewed { onRenewal() }
+        guard event == .renewed else { return }
+        onRenewal()
+        if lease.remaining == .zero { output.write(ClientReport(.renewedTooLate, at: MachineClock.now())) }
     }
 
     private func fail(_ problem: String) -> Never {

@@ -34,12 +34,14 @@ package struct ConformanceCheck: Sendable {
         -> ConformanceReport
     {
         let keyFormat = try KeyFormat(rehearsing: setup("nodes \(nodes)", keyFormat: KeyFormat()))
-        let entries = Locked([0: try check(rules[0], keyFormat: keyFormat)])
+        let entries = Locked([0: try check(rules[0], keyFormat: keyFormat, tries: Self.tries)])
         onThreads(jobs, count: rules.count - 1) { index in
             progress(entries.withLock { $0.count })
             let rule = rules[index + 1]
+            // A broken lock leaves many rules inconclusive, and repeating them would not change the exit code.
+            let hasFailed = entries.withLock { $0.values.contains { $0.finding.result == .failed } }
             let entry: Entry
-            do { entry = try check(rule, keyFormat: keyFormat) } catch {
+            do { entry = try check(rule, keyFormat: keyFormat, tries: hasFailed ? 1 : Self.tries) } catch {
                 entry = Entry(rule: rule, finding: Finding(.inconclusive, "\(error)"))
             }
             entries.withLock { $0[index + 1] = entry }
@@ -47,13 +49,13 @@ package struct ConformanceCheck: Sendable {
         return ConformanceReport(check: self, entries: entries.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value))
     }
 
-    private func check(_ rule: Rule, keyFormat: KeyFormat) throws -> Entry {
+    private func check(_ rule: Rule, keyFormat: KeyFormat, tries: Int) throws -> Entry {
         guard nodes >= rule.fewestNodes else {
             return Entry(
                 rule: rule, finding: Finding(.notApplicable, "this rule needs at least \(rule.fewestNodes) nodes"))
         }
         var entry = Entry(rule: rule, finding: Finding(.inconclusive, "the check was interrupted"))
-        for _ in 0..<Self.tries where entry.finding.result == .inconclusive && !isInterrupted() {
+        for _ in 0..<tries where entry.finding.result == .inconclusive && !isInterrupted() {
             let run = try LiveRun(setup(rule.script(NodeCount(count: nodes)), keyFormat: keyFormat)).run()
             if !run.isInterrupted { entry = Entry(rule: rule, finding: try Self.judge(run, by: rule), run: run) }
         }
@@ -74,14 +76,16 @@ package struct ConformanceCheck: Sendable {
         guard run.lateness <= longestStall else {
             return Finding(.inconclusive, "this machine stalled for \(Format.measured(run.lateness))")
         }
+        let evidence = Evidence(run)
+        var finding = Finding(rule.isRequired ? .passed : .survived)
         do {
-            guard let mistake = try rule.judge(Evidence(run)) else {
-                return Finding(rule.isRequired ? .passed : .survived)
+            if let mistake = try rule.judge(evidence) {
+                finding = Finding(rule.isRequired ? .failed : .notSurvived, by: mistake)
             }
-            return Finding(rule.isRequired ? .failed : .notSurvived, mistake.reason, at: mistake.place)
-        } catch let finding as Finding {
-            return finding
+        } catch let undecided as Finding {
+            finding = undecided
         }
+        return finding.result == .failed ? finding : evidence.findingInEveryRule ?? finding
     }
 
     /// The command line that checks one rule.

@@ -11,13 +11,13 @@ package struct ConformanceReport: Sendable {
 
     /// How many required rules have this result.
     package func count(_ result: Finding.Result) -> Int {
-        entries.count { $0.rule.isRequired && $0.finding.result == result }
+        entries.count { $0.isRequired && $0.finding.result == result }
     }
 
     private var sections: [(title: String, entries: [Entry])] {
         [
-            ("Required by Redlock", entries.filter(\.rule.isRequired)),
-            ("Beyond Redlock: a correct lock need not survive these", entries.filter { !$0.rule.isRequired }),
+            ("Required by Redlock", entries.filter(\.isRequired)),
+            ("Beyond Redlock: a correct lock need not survive these", entries.filter { !$0.isRequired }),
         ].filter { !$1.isEmpty }
     }
 
@@ -101,7 +101,7 @@ package struct ConformanceReport: Sendable {
     private var json: JSON {
         let rules = entries.map { entry in
             JSON.record([
-                "name": .string(entry.rule.name), "required": .bool(entry.rule.isRequired),
+                "name": .string(entry.rule.name), "required": .bool(entry.isRequired),
                 "result": .string(entry.finding.result.rawValue), "message": .string(entry.sentence),
                 "command": .string(check.command(for: entry.rule)),
             ])
@@ -134,12 +134,14 @@ extension Rule {
 }
 
 extension ConformanceCheck.Entry {
+    /// A failure always breaks a requirement, even under a fault that the lock need not survive.
+    fileprivate var isRequired: Bool { rule.isRequired || finding.result == .failed }
     fileprivate var needsAttention: Bool { [.failed, .inconclusive].contains(finding.result) }
 
     fileprivate var sentence: String {
         let clauses: [String?] =
             switch finding.result {
-            case .passed, .failed: [finding.reason, rule.summary]
+            case .passed, .failed: [finding.reason, finding.requirement ?? rule.summary]
             case .survived, .notSurvived: [rule.summary, finding.reason]
             case .inconclusive, .notApplicable: [finding.reason]
             }

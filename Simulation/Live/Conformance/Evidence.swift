@@ -14,6 +14,8 @@ struct Evidence {
         let worker: Int
         let lock: Int
         let askedAt: Int64
+        let ttl: Int64
+        let wantsRenewal: Bool
         var promises: [Promise] = []
         var refusedAt: Int64?
         /// Whether it was refused because of another holder, and not with an error.
@@ -39,6 +41,15 @@ struct Evidence {
         var firstExpiry: Int64?
     }
 
+    /// A command on the wire.
+    struct SentCommand {
+        let client: Int
+        let node: Int
+        /// Nil if the command names no lock, as in the handshake of a connection.
+        let lock: Int?
+        let at: Int64
+    }
+
     /// One reading of a key's PTTL.
     private struct Expiry {
         let node: Int
@@ -57,22 +68,32 @@ struct Evidence {
     private static let expiryTolerance = 10 * Format.millisecond
 
     private(set) var requests: [Request] = []
+    private(set) var commands: [SentCommand] = []
+    /// When each client first reported the renewal of a lease that had already ended.
+    private(set) var lateRenewals: [Int: Int64] = [:]
     private var keys: [Key] = []
     private var expiries: [Expiry] = []
-    let options: SimulationOptions
+    let schedule: FaultSchedule
     let measurements: Measurements
-    let end: Int64
+    /// The longest stall of this machine.
+    let stall: Int64
+
+    var options: SimulationOptions { schedule.options }
+    var end: Int64 { schedule.endAt }
     /// How wrong a measured time may be.
-    let tolerance: Int64
+    var tolerance: Int64 { 2 * KeyWatch.period + stall }
 
     init(_ result: LiveResult) {
-        options = result.schedule.options
+        schedule = result.schedule
         measurements = result.outcome.measurements
-        end = result.schedule.endAt
-        tolerance = 2 * KeyWatch.period + result.lateness
+        stall = result.lateness
         for record in result.records {
             switch record.content {
             case .report(let report): add(report, of: record.client + 1, start: result.start)
+            case .command(let node, let resource):
+                let time = record.at - result.start
+                commands.append(
+                    SentCommand(client: record.client + 1, node: node, lock: resource.map { $0 + 1 }, at: time))
             case .key(let node, let resource, let ownerID):
                 let time = record.at - result.start
                 if let last = lastKey(of: resource, on: node) {
@@ -101,7 +122,13 @@ struct Evidence {
         let time = report.at - start
         let lock = report.resource + 1
         if report.kind == .asked {
-            requests.append(Request(client: client, worker: report.worker, lock: lock, askedAt: time))
+            let worker = (client - 1) * options.workersPerClient + report.worker
+            let step = schedule.script.last { $0.action == .acquire && $0.worker == worker && $0.at <= time }
+            let ttl = step.flatMap { $0.ttl > 0 ? $0.ttl : nil } ?? options.ttl
+            requests.append(
+                Request(
+                    client: client, worker: report.worker, lock: lock, askedAt: time, ttl: ttl,
+                    wantsRenewal: step?.autoRenew == true))
         }
         guard let index = requests.lastIndex(where: { $0.client == client && $0.worker == report.worker }) else {
             return
@@ -113,6 +140,7 @@ struct Evidence {
             requests[index].refusedAt = time
             requests[index].wasBusy = !report.isFailure
         case .lost: requests[index].lostAt = time
+        case .renewedTooLate: lateRenewals[client] = lateRenewals[client] ?? time
         default: break
         }
     }
@@ -127,6 +155,23 @@ extension Evidence {
     func overlap(_ reason: String) -> Mistake? {
         guard let overlap = measurements.overlaps.first else { return nil }
         return Mistake(reason, lock: measurements.overlapResources[0] + 1, at: overlap.lowerBound)
+    }
+
+    /// The time from which no quorum had a key of this request any more; nil if none was seen on a quorum.
+    func expiry(of request: Request) -> Int64? {
+        let byNode = Dictionary(keys(of: request).map { ($0.node, $0.until) }, uniquingKeysWith: max)
+        return byNode.values.sorted(by: >).dropFirst(options.quorum - 1).first
+    }
+
+    /// Whether a lease ended although its library tried to renew it. A library without renewal neither sends
+    /// commands nor reports a loss until its lease is about to expire.
+    func hasFailedRenewal(_ request: Request) -> Bool {
+        guard request.wantsRenewal, let grantedAt = request.grantedAt, let lostAt = request.lostAt else { return false }
+        let wasTried = commands.contains {
+            $0.client == request.client && $0.lock == request.lock
+                && $0.at > grantedAt + request.ttl / 10 && $0.at < request.heldUntil - request.ttl / 50
+        }
+        return wasTried || lostAt < request.askedAt + request.ttl * 3 / 4
     }
 
     /// The first reading of a lock's key without an expiry.

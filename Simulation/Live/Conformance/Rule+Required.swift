@@ -22,14 +22,18 @@ extension Rule {
             """
             nodes \(nodes.count)
             latency 16ms
-            locks 5
+            clients 4
+            locks 6
             duration 5s
             \((1...5).map(race).joined())
+            # The votes of a race can be split, but this request has no competitor.
+            at 0s client 4 acquires lock 6 wait 3s
             """
         },
         judge: { run in
             guard run.requests.contains(where: { $0.grantedAt != nil }) else {
-                throw Finding(.inconclusive, "no lock was granted")
+                return Mistake(
+                    "no lock was granted in 5 s", lock: 6, at: 0, breaking: "healthy nodes must grant a free lock")
             }
             return run.overlap("two clients held the lock at once, without any fault")
         })
@@ -187,29 +191,39 @@ extension Rule {
             }
         })
 
-    /// The library's timeout is not known, so each client gets another delay.
+    /// The library's timeout is not known, so each client gets another delay. The replies to clients 4 and 5 come after
+    /// the TTL. Client 5 is paused meanwhile, so that its timeout cannot fire first.
     private static let validity = Rule(
         name: "validity", summary: "the validity must subtract the time that the acquire took",
         script: { nodes in
             """
             nodes \(nodes.count)
-            locks 6
+            clients 5
+            locks 10
             ttl 3s
             renew off
             duration 8s
             \(slowGrant(to: 1, from: nodes.majority, lateBy: 200))
             \(slowGrant(to: 2, from: nodes.majority, lateBy: 400))
             \(slowGrant(to: 3, from: "\(nodes.count)", lateBy: 1_200))
+            \(slowGrant(to: 4, from: nodes.majority, lateBy: 1_450)) ttl 1s
+            \(slowGrant(to: 5, from: nodes.majority, lateBy: 400)) ttl 1s
+            at 2.04s pause client 5 for 2s
             """
         },
         judge: { run in
-            try run.requireValidity(of: run.grant(to: 1, lock: 4, by: 0.9))
+            let first = try run.grant(to: 1, lock: 6, by: 0.9)
             try run.requireVisibleKeys()
-            let grants = run.requests.filter { $0.lock <= 3 && $0.grantedAt != nil }
+            let grants = run.requests.filter { $0.lock <= 5 && $0.grantedAt != nil }
+            if let mistake = grants.compactMap({ lateSuccess("grant", at: $0.grantedAt, of: $0, in: run) }).first {
+                return mistake
+            }
+            try run.requireValidity(of: first)
             guard !grants.isEmpty else { throw Finding(.notApplicable, "the library refused every slow grant") }
             for request in grants {
-                let expiry = run.keys(of: request).map(\.until).sorted(by: >).dropFirst(run.options.quorum - 1).first
-                guard let expiry, case let excess = request.validUntil - expiry, excess > run.tolerance else {
+                guard let expiry = run.expiry(of: request), case let excess = request.validUntil - expiry,
+                    excess > run.tolerance
+                else {
                     continue
                 }
                 return Mistake(
@@ -219,28 +233,48 @@ extension Rule {
             return nil
         })
 
+    /// The mistake of reporting a grant or a renewal whose keys have already expired.
+    private static func lateSuccess(_ kind: String, at time: Int64?, of request: Evidence.Request, in run: Evidence)
+        -> Mistake?
+    {
+        guard let time, let expiry = run.expiry(of: request), time - run.tolerance > expiry else { return nil }
+        return Mistake(
+            "a \(kind) was reported \(Format.measured(time - expiry)) after its keys had expired", lock: request.lock,
+            at: time, breaking: "a \(kind) that takes longer than the TTL must fail")
+    }
+
     private static func slowGrant(to client: Int, from nodes: String, lateBy milliseconds: Int) -> String {
         """
-        at 0s client \(client) acquires lock \(client + 3)
+        at 0s client \(client) acquires lock \(client + 5)
         at 1s client \(client) releases
         at 1.9s partition client \(client) from node \(nodes) direction to-client for \(100 + milliseconds)ms
         at 2s client \(client) acquires lock \(client)
         """
     }
 
-    /// Two attempts get only a minority: the first because another client has the other nodes, and the second because those are down.
+    /// Three attempts get only a minority. Clients 2 and 4 find another client's key on the other nodes, and client 3
+    /// finds those nodes down. Client 4 never gets the minority's replies.
     private static let cleanup = Rule(
         name: "cleanup", summary: "a failed attempt must release the keys that it has set", fewestNodes: 3,
         script: { nodes in
             """
             nodes \(nodes.count)
-            locks 2
+            clients 4
+            workers 2
+            locks 4
             renew off
             duration 9s
             at 0s client 1 acquires
+            at 0s client 1 acquires lock 3 worker 2
+            at 0s client 4 acquires lock 4
+            at 1s client 4 releases
             at 1s kill client 1
             at 1.2s delete node \(nodes.minority)
+            at 1.2s delete node \(nodes.minority) lock 3
             at 1.5s client 2 acquires
+            at 1.8s partition client 4 from node \(nodes.minority) direction to-client for 510ms
+            at 2s client 4 acquires lock 3
+            at 2.3s reset client 4 from node \(nodes.minority)
             at 3s kill node \(nodes.majority)
             at 3.5s client 3 acquires lock 2
             """
@@ -254,13 +288,19 @@ extension Rule {
                     .inconclusive, "no attempt was refused within 5 s; turn retries off in the adapter if wait_ms is 0"
                 )
             }
-            for request in refused {
+            // A release that needed a new connection during the partition was stuck in that connection's handshake.
+            let partition = 1_800 * Format.millisecond...2_300 * Format.millisecond
+            let wasStuck = run.commands.contains {
+                $0.client == 4 && $0.node == 0 && $0.lock == nil && partition.contains($0.at)
+            }
+            for request in refused where request.client != 4 || !wasStuck {
                 let left = run.keys(of: request).first {
                     $0.node < run.options.nodes - run.options.quorum && $0.until == .max
                 }
                 if let left {
                     return Mistake(
-                        "client \(request.client) did not get the lock, and left its key on \(node: left.node)",
+                        "client \(request.client) did not get the lock, and left its key on \(node: left.node)"
+                            + (request.client == 4 ? ", whose reply was lost" : ""),
                         lock: left.lock, at: left.from)
                 }
             }
@@ -268,26 +308,37 @@ extension Rule {
         })
 
     private static let lostKey = Rule(
-        name: "lost-key", summary: "a holder must stop if the nodes refuse its renewal",
+        name: "lost-key", summary: "a holder must stop if its renewal finds the key taken or gone",
         script: { nodes in
             """
             nodes \(nodes.count)
-            clients 2
+            clients 4
+            locks 2
             duration 8s
             at 0s client 1 acquires ttl 5s
             at 0.9s pause client 1 for 800ms
             at 1s delete node \(nodes.majority)
             at 1.2s client 2 acquires
+            # The lock is free again when client 3 renews it.
+            at 0s client 3 acquires lock 2 ttl 5s
+            at 0.9s pause client 3 for 1.3s
+            at 1s delete node all lock 2
+            at 1.2s client 4 acquires lock 2
+            at 1.8s client 4 releases
             """
         },
         judge: { run in
-            let first = try run.grant(to: 1, by: 0.9)
-            try run.requireVisibleKeys()
-            try run.grant(to: 2, by: 2)
-            return first.heldUntil > 7 * Format.second
-                ? Mistake(
-                    "client 1 still relied on its lock a whole TTL after client 2 had taken it", at: 7 * Format.second)
-                : nil
+            let limit = 7 * Format.second
+            for (lock, holder, successor) in [(1, 1, 2), (2, 3, 4)] {
+                let first = try run.grant(to: holder, lock: lock, by: 0.9)
+                try run.requireVisibleKeys()
+                try run.grant(to: successor, lock: lock, by: 2)
+                guard first.heldUntil > limit else { continue }
+                return Mistake(
+                    "client \(holder) still relied on its lock a whole TTL after client \(successor) had taken it",
+                    lock: lock, at: limit)
+            }
+            return nil
         })
 
     private static let cutOff = Rule(
@@ -295,15 +346,20 @@ extension Rule {
         script: { nodes in
             """
             nodes \(nodes.count)
-            clients 2
+            locks 2
             ttl 4s
             duration 9s
             at 0s client 1 acquires
             at 2s partition client 1 from node \(nodes.majority)
             at 2s client 2 acquires wait 7s
+            # The nodes execute a renewal, and their replies come after its TTL.
+            at 0s client 3 acquires lock 2 ttl 2s
+            at 1s partition client 3 from node \(nodes.majority) direction to-client for 3.5s
             """
         },
         judge: { run in
+            let slowHolder = try run.request(of: 3, lock: 2)
+            if let mistake = lateSuccess("renewal", at: run.lateRenewals[3], of: slowHolder, in: run) { return mistake }
             try run.grant(to: 1, by: 1.9)
             try run.grant(to: 2, by: 8.5)
             let overlap = run.measurements.overlapTime
@@ -314,33 +370,4 @@ extension Rule {
                 : nil
         })
 
-    private static func minority(_ state: String, verb: String) -> Rule {
-        Rule(
-            name: "\(state)-minority", summary: "a lock must be granted while a minority of the nodes is \(state)",
-            fewestNodes: 3,
-            script: { nodes in
-                """
-                nodes \(nodes.count)
-                clients 1
-                locks 2
-                renew off
-                # Enough for a library that asks one node after the other, with a timeout of 5 s.
-                duration \(9 + 5 * (nodes.count - nodes.quorum))s
-                at 0s client 1 acquires lock 2
-                at 1s client 1 releases
-                at 1.5s \(verb) node \(nodes.minority)
-                at 2s client 1 acquires wait 5s
-                """
-            },
-            judge: { run in
-                try run.grant(to: 1, lock: 2, by: 0.9)
-                let request = try run.request(of: 1)
-                guard request.grantedAt == nil else { return nil }
-                let reason =
-                    request.refusedAt == nil
-                    ? "a request for a free lock got no answer in \(Format.measured(run.end - request.askedAt))"
-                    : "a request for a free lock was answered with `\(request.wasBusy ? "busy" : "failed")`"
-                return Mistake(reason, at: request.askedAt)
-            })
-    }
 }

@@ -8,7 +8,7 @@ package struct Rule: Sendable {
     package let name: String
     /// What the algorithm requires, as a clause. For a fault beyond the algorithm, what happens.
     package let summary: String
-    /// Whether Redlock requires it. Only such rules can fail.
+    /// Whether Redlock requires it. Otherwise a library fails only by a mistake of Evidence+EveryRule.swift.
     package var isRequired = true
     /// The fewest nodes with which it applies.
     var fewestNodes = 1
@@ -36,8 +36,11 @@ struct Mistake {
     /// A clause.
     let reason: String
     let place: Finding.Place
+    /// The requirement that was broken, as a clause; nil for the summary of the rule.
+    let requirement: String?
 
-    init(_ reason: String, lock: Int = 1, at time: Int64) {
+    init(_ reason: String, lock: Int = 1, at time: Int64, breaking requirement: String? = nil) {
+        self.requirement = requirement
         self.reason = reason
         place = Finding.Place(lock: lock, time: time)
     }
@@ -62,10 +65,16 @@ package struct Finding: Error {
     /// What the library has done, or why there is no answer, as a clause.
     package let reason: String?
     var place: Place?
+    var requirement: String?
 
-    init(_ result: Result, _ reason: String? = nil, at place: Place? = nil) {
-        self.place = place
+    init(_ result: Result, _ reason: String? = nil) {
         self.result = result
         self.reason = reason
+    }
+
+    init(_ result: Result, by mistake: Mistake) {
+        self.init(result, mistake.reason)
+        place = mistake.place
+        requirement = mistake.requirement
     }
 }

@@ -31,6 +31,31 @@ struct ConformanceTests {
     }
 
     @Test(
+        "A failure says what the library did", .slowInCI("it needs Python, and 10 s for each bug"),
+        arguments: [
+            ("release-script", "after-restart", "a release no longer freed the lock"),
+            ("never-grants", "exclusion", "No lock was granted"),
+            ("late-grant", "validity", "a grant that takes longer than the TTL must fail"),
+            ("late-renewal", "cut-off", "a renewal that takes longer than the TTL must fail"),
+            ("cleanup-skips-lost-reply", "cleanup", "whose reply was lost"),
+            ("renewal-takes-again", "lost-key", "Client 3 still relied on its lock"),
+            ("renewal-deletes", "dead-minority", "Two clients held the lock"),
+            ("renewal-needs-all", "silent-minority", "although a majority was healthy"),
+            ("renewal-typo", "after-crash", "a renewal must succeed on healthy nodes"),
+            ("silent-renewal-typo", "after-crash", "a renewal must succeed on healthy nodes"),
+        ])
+    func reason(bug: String, rule: String, reason: String) async throws {
+        let outcome = try await check("--client '\(Self.lock) \(bug)' \(rule)", in: Simulator())
+        #expect(outcome.status == .exited(1) && outcome.text.contains(reason), "\(outcome.text)")
+    }
+
+    @Test("A library without renewal is not accused of a failed renewal", .slowInCI("it needs Python"))
+    func withoutRenewal() async throws {
+        let outcome = try await check("--client '\(Self.lock) no-renewal' dead-minority", in: Simulator())
+        #expect(outcome.status == .exited(0), "\(outcome.text)")
+    }
+
+    @Test(
         "A correct lock and this library pass all required rules", .slowInCI("it needs Python, and a minute"),
         arguments: ["--client '\(lock) none lock:'", ""])
     func correctLock(client: String) async throws {
@@ -84,12 +109,6 @@ struct ConformanceTests {
     func hiddenKeys() async throws {
         let outcome = try await Simulator()("check --client '\(Self.lock) hashed-keys lock:' --nodes 1 atomic-expiry")
         #expect(outcome.status == .exited(2), "\(outcome.text)")
-    }
-
-    @Test("A release script that is loaded only once is found", .slowInCI("it needs Python"))
-    func releaseScript() async throws {
-        let outcome = try await check("--client '\(Self.lock) release-script' --nodes 1 after-restart", in: Simulator())
-        #expect(outcome.text.contains("a release no longer freed the lock"), "\(outcome.text)")
     }
 
     @Test("The help lists the rules")

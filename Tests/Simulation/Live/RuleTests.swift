@@ -10,6 +10,8 @@ struct RuleTests {
     /// The records of a run on three nodes. Clients and locks count from 1, and times are in seconds.
     private struct Run {
         private var records: [LiveRecord] = []
+        private var verdict = LiveVerdict()
+        var stall: Int64 = 0
 
         mutating func ask(client: Int, lock: Int, at time: Double) {
             report(.asked, client: client, lock: lock, at: time)
@@ -39,11 +41,21 @@ struct RuleTests {
             }
         }
 
+        mutating func overlap(from start: Double, to end: Double) {
+            verdict.outcome.measurements.overlaps.append(Int64(start * 1e9)...Int64(end * 1e9))
+            verdict.outcome.measurements.overlapResources.append(0)
+        }
+
+        mutating func send(client: Int, lock: Int?, at time: Double) {
+            let command = LiveRecord.Content.command(node: 0, resource: lock.map { $0 - 1 })
+            records.append(LiveRecord(command, at: Int64(time * 1e9), client: client - 1))
+        }
+
         func result(of name: String) throws -> Finding.Result {
             let rule = try #require(Rule.all.first { $0.name == name })
             let result = LiveResult(
-                verdict: LiveVerdict(), schedule: try RunDescription(text: rule.script(NodeCount(count: 3))).plan(),
-                notes: [], leaks: [], lateness: 0, isInterrupted: false, records: records, start: 0)
+                verdict: verdict, schedule: try RunDescription(text: rule.script(NodeCount(count: 3))).plan(),
+                notes: [], leaks: [], lateness: stall, isInterrupted: false, records: records, start: 0)
             return try ConformanceCheck.judge(result, by: rule).result
         }
     }
@@ -93,5 +105,43 @@ struct RuleTests {
         run.read(lock: 1, at: 2.5, expiries: [expiry, expiry, expiry])
         run.grant(client: 2, lock: 1, at: 9, until: 13)
         #expect(try run.result(of: "after-crash") == result)
+    }
+
+    @Test(
+        "Two holders fail any rule, unless nodes have lost the key less than a TTL ago",
+        arguments: [
+            ("slow-server", 4, .failed), ("slow-server", 3.01, .survived), ("empty-restart", 4, .notSurvived),
+            ("failover", 4, .notSurvived), ("clock-jump", 4, .notSurvived), ("empty-restart", 14, .failed),
+        ] as [(String, Double, Finding.Result)])
+    func twoHolders(rule: String, end: Double, result: Finding.Result) throws {
+        var run = Run()
+        run.grant(client: 1, lock: 1, at: 0, until: 15)
+        run.grant(client: 2, lock: 1, at: 3, until: 15)
+        run.overlap(from: 3, to: end)
+        #expect(try run.result(of: rule) == result)
+    }
+
+    @Test(
+        "A renewal must not fail on healthy nodes, unless the machine has stalled",
+        arguments: [(Int64(50), Finding.Result.failed), (51, .inconclusive)])
+    func failedRenewal(stall: Int64, result: Finding.Result) throws {
+        var run = Run()
+        run.stall = stall * Format.millisecond
+        run.grant(client: 1, lock: 1, at: 0, until: 4)
+        run.report(.lost, client: 1, lock: 1, at: 1.3)
+        #expect(try run.result(of: "after-crash") == result)
+    }
+
+    @Test("A key may stay if the release was stuck behind a handshake")
+    func stuckRelease() throws {
+        var run = Run()
+        run.grant(client: 1, lock: 1, at: 0, until: 30)
+        run.ask(client: 4, lock: 3, at: 2)
+        run.send(client: 4, lock: 3, at: 2)
+        run.read(lock: 3, at: 2.01, expiries: [32])
+        run.report(.refused, client: 4, lock: 3, at: 2.3)
+        #expect(try run.result(of: "cleanup") == .failed)
+        run.send(client: 4, lock: nil, at: 2.05)
+        #expect(try run.result(of: "cleanup") == .passed)
     }
 }

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""An adapter with a plain Redlock inside. The arguments name the rule of `redlock-sim check` that it breaks, and a key prefix."""
+"""An adapter with a plain Redlock inside. The arguments are a bug to plant, and a key prefix."""
 import hashlib, json, os, random, socket, sys, threading, time
 from concurrent.futures import ThreadPoolExecutor
 
 BUG, PREFIX = (sys.argv[1:] + ["", ""])[:2]
 PORTS = [int(url.rsplit(":", 1)[1]) for url in os.environ["REDLOCK_NODES"].split(",")]
 QUORUM = (len(PORTS) + 1) // 2 if BUG == "majority" else len(PORTS) if BUG == "dead-minority" else len(PORTS) // 2 + 1
-TIMEOUT = None if BUG == "silent-minority" else 0.5
+TIMEOUT = None if BUG in ("silent-minority", "late-renewal") else 0.5
 IF_OWNER = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call(ARGV[2], KEYS[1], unpack(ARGV, 3))"
 SET = "return redis.call('set', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])"
 released = {}
@@ -22,6 +22,8 @@ def call(port, *words):
         with socket.create_connection(("127.0.0.1", port), TIMEOUT) as node:
             node.sendall((f"*{len(words)}\r\n" + "".join(f"${len(str(word))}\r\n{word}\r\n" for word in words)).encode())
             reply = node.recv(99)
+            if not reply:
+                return None
             return reply in (b"+OK\r\n", b":1\r\n") or BUG == "error-reply" and reply[:1] == b"-"
     except OSError:
         return None
@@ -52,13 +54,30 @@ def end(start, ttl):
     return int(start * 1000 + ttl * 0.99)
 
 
+def is_in_time(start, ttl):
+    return time.time() * 1000 < end(start, ttl)
+
+
+def extend(key, owner, ttl):
+    """Returns whether the lock is renewed."""
+    if BUG == "renewal-takes-again":
+        on_all(set_key, key, owner, ttl)
+    expire = {"after-crash": "EXPIRE", "renewal-typo": "PEXPIER", "silent-renewal-typo": "PEXPIER"}.get(BUG, "PEXPIRE")
+    votes = on_all(as_owner, BUG != "renewal-owner", owner, expire, key, ttl)
+    if BUG == "renewal-deletes" and None in votes:
+        on_all(as_owner, True, owner, "DEL", key)
+    successes = {"lost-key": (True, False), "cut-off": (True, None)}.get(BUG, (True,))
+    return sum(vote in successes for vote in votes) >= (len(PORTS) if BUG == "renewal-needs-all" else QUORUM)
+
+
 def acquire(key, ttl, deadline):
     while True:
         start, owner = time.time(), os.getpid() if BUG == "unique-owner" else os.urandom(20).hex()
-        if on_all(set_key, key, owner, ttl).count(True) >= QUORUM:
+        votes = on_all(set_key, key, owner, -ttl if BUG == "never-grants" else ttl)
+        if votes.count(True) >= QUORUM and (is_in_time(start, ttl) or BUG == "late-grant"):
             return owner, end(time.time() if BUG == "validity" else start, ttl)
-        if BUG != "cleanup":
-            on_all(as_owner, True, owner, "DEL", key)
+        skipped = {"cleanup": (True, None), "cleanup-skips-lost-reply": (None,)}.get(BUG, ())
+        on_all(lambda port: votes[PORTS.index(port)] in skipped or as_owner(port, True, owner, "DEL", key))
         if time.time() >= deadline:
             return None, None
         time.sleep(random.uniform(0.05, 0.15))
@@ -73,14 +92,13 @@ def hold(op, id, key, ttl_ms, wait_ms, renew):
     if not owner:
         return say("busy", id=id)
     say("granted", id=id, valid_until_ms=valid_until)
-    successes = {"lost-key": (True, False), "cut-off": (True, None)}.get(BUG, (True,))
-    expire = "EXPIRE" if BUG == "after-crash" else "PEXPIRE"
-    while not released[id].wait(ttl_ms / 3000 if renew else None):
+    while not released[id].wait(ttl_ms / 3000 if renew and BUG != "no-renewal" else None):
         start = time.time()
-        if sum(vote in successes for vote in on_all(as_owner, BUG != "renewal-owner", owner, expire, key, ttl_ms)) < QUORUM:
+        if extend(key, owner, ttl_ms) and (is_in_time(start, ttl_ms) or BUG == "late-renewal"):
+            say("renewed", id=id, valid_until_ms=end(start, ttl_ms * 1.02 if BUG == "lease-end" else ttl_ms))
+        elif BUG != "silent-renewal-typo":
             say("lost", id=id)
             break
-        say("renewed", id=id, valid_until_ms=end(start, ttl_ms * 1.02 if BUG == "lease-end" else ttl_ms))
     if BUG != "release":
         on_all(as_owner, BUG != "release-owner", owner, "DEL", key)
 

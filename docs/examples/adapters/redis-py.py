@@ -26,15 +26,19 @@ def hold(op, id, key, ttl_ms, wait_ms, renew):
     try:
         if not lock.acquire(blocking=wait_ms > 0, blocking_timeout=wait_ms / 1000):
             return say("busy", id=id)
-        # After a late reply, the key may belong to the next holder already.
         start, left = time.time(), server.pttl(key)
-        say("granted", id=id, valid_until_ms=end(start, left if lock.owned() else 0))
+        # redis-py ignores how long a reply took, so the key may have expired already.
+        if not lock.owned():
+            return say("failed", id=id)
+        say("granted", id=id, valid_until_ms=end(start, left))
     except RedisError:
         return say("failed", id=id)
     while not released[id].wait(ttl_ms / 3000 if renew else None):
         try:
             start = time.time()
             lock.reacquire()
+            if time.time() * 1000 > end(start, ttl_ms):
+                return say("lost", id=id)
             say("renewed", id=id, valid_until_ms=end(start, ttl_ms))
         except LockNotOwnedError:
             return say("lost", id=id)
