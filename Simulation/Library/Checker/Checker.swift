@@ -28,8 +28,7 @@ package struct Checker: Sendable {
         run = RunState(schedule, evidence: evidence)
         // A user may describe a network or a load under which no lock can be quick. Deadlines hold even then.
         let judgesProgress = schedule.options.load == nil
-        let isLibrary = schedule.options.lock == .library
-        findings = Findings(judgesProgress: judgesProgress, isLibrary: isLibrary, tracing: tracing)
+        findings = Findings(judgesProgress: judgesProgress, lock: schedule.options.lock, tracing: tracing)
         var all: [any Monitor] = [
             MutualExclusion(), QuorumMargin(), FencingTokens(), TimelyWrites(), NoResurrection(), UniqueOwnerIDs(),
             ReportedFailures(), Meter(schedule),
@@ -49,7 +48,7 @@ package struct Checker: Sendable {
             if schedule.isCalm { all += [ArrivalOrder(), NoIdleLock(), OneWinner()] }
         }
         // Another lock is judged only by what its holders did.
-        if !isLibrary { all = [MutualExclusion(), TimelyWrites(), Meter(schedule)] }
+        if schedule.options.lock != .library { all = [MutualExclusion(), TimelyWrites(), Meter(schedule)] }
         if tracing { all.append(LeaseTracer()) }
         monitors = all
         deadlines = all.map(\.deadline)

@@ -15,12 +15,12 @@ package struct Findings: Sendable {
     var now: Int64 = 0
 
     private let judgesProgress: Bool
-    private let isLibrary: Bool
+    private let lock: SimulationOptions.Lock
     /// Nil unless the run is traced.
     private var trace: [TraceRecord]?
 
-    init(judgesProgress: Bool, isLibrary: Bool, tracing: Bool) {
-        self.isLibrary = isLibrary
+    init(judgesProgress: Bool, lock: SimulationOptions.Lock, tracing: Bool) {
+        self.lock = lock
         self.judgesProgress = judgesProgress
         trace = tracing ? [] : nil
     }
@@ -38,12 +38,13 @@ package struct Findings: Sendable {
     mutating func violate(_ oracle: Oracle, excuse: Excuse? = nil, message: @autoclosure () -> String) {
         // A run that cannot go on is a bug under any load.
         guard judgesProgress || !oracle.isLiveness || oracle == .progress else { return }
-        let isBug = excuse == nil && isLibrary
+        let isBug = excuse == nil && lock == .library
         hasBug = hasBug || isBug
         if let excuse { excusedGrants.insert(excuse.lease) }
         guard !violations.contains(where: { $0.oracle == oracle && $0.isBug == isBug }) else { return }
+        // The history of an adapter does not show whose keys were lost, so a cause would be a guess.
         let violation = Violation(
-            oracle: oracle, at: now, message: message(), excuse: isLibrary ? excuse : nil, isBug: isBug)
+            oracle: oracle, at: now, message: message(), excuse: lock == .adapter ? nil : excuse, isBug: isBug)
         violations.append(violation)
         addToTrace(TraceRecord(.violation, at: now, text: violation.message))
     }

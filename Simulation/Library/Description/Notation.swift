@@ -62,3 +62,20 @@ extension Notation<Bool> {
 extension Notation where Value: CaseIterable & RawRepresentable<String> & Sendable {
     static var word: Self { Self(read: { try $0.choice() }, write: { $0.rawValue }) }
 }
+
+extension Notation<Int?> {
+    static var quorum: Self {
+        Self(
+            read: { $0.text == "majority" ? nil : try $0.integer(in: 1...15) },
+            write: { $0.map(String.init) ?? "majority" })
+    }
+}
+
+extension Notation<ClosedRange<Int64>> {
+    /// `10ms..2s`, or a single time.
+    static var timeRange: Self {
+        Self(
+            read: { try $0.timeRange() },
+            write: { Set([$0.lowerBound, $0.upperBound]).sorted().map(Format.argument).joined(separator: "..") })
+    }
+}

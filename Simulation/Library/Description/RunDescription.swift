@@ -38,6 +38,7 @@ package struct RunDescription: Sendable {
     package static let options =
         RunSetting.deployment.compactMap(\.option).under("Deployment")
         + RunSetting.lock.compactMap(\.option).under("Lock")
+        + RunSetting.textbook.compactMap(\.option).under("With --lock textbook")
         + Load.options.under("Workload") + (FaultDescription.options + [Expectation.option]).under("Faults and steps")
         + RunSetting.randomness.under("Randomness")
 
@@ -185,6 +186,11 @@ extension RunDescription {
                 because: "the textbook lock does not support it; use --lock swift-redlock")
             options.quarantine = 0
             options.watchesClocks = false
+        } else {
+            try refuse(RunSetting.textbook.map(\.name), because: "it needs --lock textbook")
+        }
+        if let quorum = options.textbook.quorum, quorum > options.nodes {
+            throw UsageError("--quorum is \(quorum), but the run has only \(Format.count(options.nodes, "node"))")
         }
         if hasLoad, !options.has(.redis) { try refuse(["persistence"], because: "it applies to Redis nodes only") }
     }

@@ -24,8 +24,8 @@ extension RunSetting {
 
     private static let ofClients: [RunSetting] = [
         RunSetting("recovery", for: \.recovery, as: .time()).refining("quarantine"),
-        RunSetting("retry-delay", for: \.retryDelay, as: .time(atLeast: Format.millisecond)),
-        RunSetting("retry-jitter", for: \.retryJitter, as: .time()),
+        RunSetting("backoff", for: \.retryDelay, as: .time(atLeast: Format.millisecond)),
+        RunSetting("backoff-jitter", for: \.retryJitter, as: .time()),
         RunSetting("fallback-delay", for: \.fallbackDelay, as: .time(atLeast: Format.millisecond)),
         RunSetting("loss-margin", for: \.lossMargin, as: .time(or: ["auto": SimulationOptions().lossMargin])),
         RunSetting("in-flight-limit", for: \.inFlightLimit, as: .number(in: 0...64)),

@@ -44,7 +44,7 @@ struct RunSetting: Sendable {
 
 extension RunSetting {
     /// In the order in which they are applied: `fencing` needs the number of `clients`. The workload and the ``details`` follow.
-    static let all = deployment + lock
+    static let all = deployment + lock + textbook
 
     static let names =
         all.map(\.name) + (Load.options + randomness).map(\.name) + details.map(\.name) + [
@@ -116,6 +116,13 @@ extension RunSetting {
             .forUsers("TIME", default: "500ms", help: "time until a node's reply counts as late"),
         RunSetting("connect-timeout", for: \.connectTimeout, as: timeout)
             .forUsers("TIME", default: "2s", help: "timeout for connecting to a node"),
+    ]
+
+    static let textbook = [
+        RunSetting("quorum", for: \.textbook.quorum, as: .quorum)
+            .forUsers("N", default: "majority", help: "nodes that must grant or renew a lock"),
+        RunSetting("retry-delay", for: \.textbook.retryDelay, as: .timeRange)
+            .forUsers("TIME", default: "0s..0.2s", help: "time between attempts: fixed, or a range for random jitter"),
     ]
 
     static let randomness = [

@@ -18,7 +18,9 @@ package enum Explanation {
             case .library:
                 "quarantine \(options.toleratesAmnesia ? Format.length(quarantine) : "off"), "
                     + switches.joined(separator: ", ")
-            case .textbook: "textbook Redlock"
+            case .textbook:
+                "textbook Redlock, quorum \(options.textbook.quorum ?? options.quorum), "
+                    + "retry delay \(Notation.timeRange.write(options.textbook.retryDelay))"
             case .adapter: "the library behind --client"
             }
         return [

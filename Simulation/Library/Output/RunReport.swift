@@ -91,8 +91,15 @@ package struct RunReport: Sendable {
     var incidents: [String] {
         let loss = outcome.firstLoss.map { ($0.at, "\(client: $0.client) lost its lock: \($0.text)") }
         let events = [loss, outcome.headline.map { ($0.at, $0.message) }].compactMap { $0 }.sorted { $0.0 < $1.0 }
-        let cause = outcome.headline?.excuse.map { ["Cause: \($0.evidence)."] } ?? []
-        return events.map { "At \(Format.seconds($0)), \($1)." } + cause + skippedSteps
+        let causes = [cause].compactMap { $0 }.map { "Cause: \($0)." }
+        return events.map { "At \(Format.seconds($0)), \($1)." } + causes + skippedSteps
+    }
+
+    private var cause: String? {
+        guard let violation = outcome.headline else { return nil }
+        if let excuse = violation.excuse { return excuse.evidence }
+        guard let quorum = schedule.options.textbook.quorum, quorum < schedule.options.quorum else { return nil }
+        return "two quorums of \(quorum) out of \(schedule.options.nodes) nodes need not share a node"
     }
 
     private var skippedSteps: [String] {

@@ -39,6 +39,7 @@ package struct SimulationOptions: Hashable, Sendable {
     }
 
     package var lock = Lock.library
+    var textbook = TextbookLock.Settings()
     package var nodes = 5
     package var clients = 3
     /// The number of tasks in each client's process that lock and unlock.

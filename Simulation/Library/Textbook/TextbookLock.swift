@@ -2,7 +2,7 @@ import RedlockCore
 
 /// One lock by "The Redlock Algorithm" on the page "Distributed Locks with Redis" of the Redis documentation. The numbers are its steps.
 ///
-/// It shares no decision with the library. Where the page leaves a choice, it retries within 200 ms, renews after a third of the TTL,
+/// It shares no decision with the library. Where the page leaves a choice, it renews after a third of the TTL,
 /// and gives up a lease when it expires or when too many nodes say that the key is gone.
 struct TextbookLock {
     enum Action {
@@ -15,11 +15,18 @@ struct TextbookLock {
         case waiting, acquiring, holding, extending, lost, over
     }
 
-    private static let longestRetryDelay = Nanoseconds.milliseconds(200)
+    struct Settings: Hashable {
+        /// How many nodes must agree; nil for a majority.
+        var quorum: Int?
+        /// In nanoseconds.
+        var retryDelay = 0...200 * Format.millisecond
+    }
 
     let id: LockID
     let request: AcquireRequest
     private let nodes: Int
+    private let quorum: Int
+    private let retryDelay: ClosedRange<Int64>
     private let nodeTimeout: Nanoseconds
     private let drift: Nanoseconds
     private var random: any RandomNumberGenerator
@@ -37,14 +44,16 @@ struct TextbookLock {
         self.id = id
         self.request = request
         self.nodes = nodes
+        quorum = options.textbook.quorum ?? nodes / 2 + 1
+        retryDelay = options.textbook.retryDelay
         nodeTimeout = Nanoseconds(options.nodeTimeout)
         drift = request.ttl / 1_000_000 * options.driftPartsPerMillion + .milliseconds(2)
         random = Randomness(seed: seed, purpose: .engine)
     }
 
     var isOver: Bool { phase == .over }
-    private var hasMajority: Bool { votes.count { $0 == .granted } > nodes / 2 }
-    private var isOutvoted: Bool { nodes - votes.count { $0 != .granted && !$0.isFailure } <= nodes / 2 }
+    private var hasQuorum: Bool { votes.count { $0 == .granted } >= quorum }
+    private var isOutvoted: Bool { nodes - votes.count { $0 != .granted && !$0.isFailure } < quorum }
 
     mutating func wake(at now: Instant) -> [Action] {
         switch phase {
@@ -62,13 +71,13 @@ struct TextbookLock {
     mutating func count(_ vote: Vote, in round: Int, at now: Instant) -> [Action] {
         guard round == self.round, phase == .acquiring || phase == .extending else { return [] }
         votes.append(vote)
-        return hasMajority || votes.count == nodes ? wake(at: now) : []
+        return hasQuorum || votes.count == nodes ? wake(at: now) : []
     }
 
     private mutating func endAttempt(at now: Instant) -> [Action] {
-        // 3 and 4: the lock needs a majority, and is valid for the TTL less the time that has passed and the drift.
+        // 3 and 4: the lock needs a quorum, and is valid for the TTL less the time that has passed and the drift.
         validUntil = start + request.ttl - drift
-        if hasMajority, now < validUntil {
+        if hasQuorum, now < validUntil {
             hold()
             return [
                 .tell(.granted(id, Grant(validUntil: validUntil, attempts: round, tally: Tally(nodes: nodes)), value))
@@ -76,11 +85,11 @@ struct TextbookLock {
         }
         // 5: unlock all nodes, and retry after a random delay.
         guard now < request.deadline else {
-            let isTaken = !hasMajority && votes.count { !$0.isFailure } > nodes / 2
+            let isTaken = !hasQuorum && votes.count { !$0.isFailure } >= quorum
             return giveUp(isTaken ? .heldByAnother : .unavailable)
         }
         phase = .waiting
-        deadline = now + Nanoseconds(Int64.random(in: 1...Self.longestRetryDelay.count, using: &random))
+        deadline = now + Nanoseconds(Int64.random(in: retryDelay, using: &random))
         return [.broadcast(.release())]
     }
 
@@ -93,9 +102,9 @@ struct TextbookLock {
     private mutating func endExtension(at now: Instant) -> [Action] {
         guard now < validUntil else { return lose(.expired) }
         guard !isOutvoted else { return lose(.taken) }
-        if hasMajority { validUntil = start + request.ttl - drift }
+        if hasQuorum { validUntil = start + request.ttl - drift }
         hold()
-        return hasMajority ? [.tell(.extended(id, validUntil: validUntil, callers: []))] : []
+        return hasQuorum ? [.tell(.extended(id, validUntil: validUntil, callers: []))] : []
     }
 
     /// "Releasing the lock": a script deletes the key on all nodes, where it has our value.
