@@ -32,4 +32,18 @@ struct WellKnownScenarioTests {
         _ = try await simulator("experiment kleppmann-pause --vary fencing=off,on --seeds 2 --out out")
         #expect(simulator.folder.text(of: "out/timeline-2.html")?.contains("The resource refused 1 late write") == true)
     }
+
+    @Test(
+        "draw the resource, the tokens and each write, and no idle time",
+        arguments: [
+            ("off", ["write: accepted", "write: accepted", "write: stale, accepted"], "data of client 2"),
+            ("on", ["token 1: accepted", "token 2: accepted", "token 1: refused"], "has seen token 2"),
+        ])
+    func timeline(fencing: String, writes: [String], state: String) async throws {
+        let simulator = try Simulator()
+        try await simulator("run kleppmann-pause --fencing \(fencing) --html run.html")
+        let page = try #require(simulator.folder.text(of: "run.html"))
+        #expect(page.matches(of: /"label": ?"([^"]*: [^"]*)"/).map { String($0.1) } == writes)
+        #expect(page.contains(state) && page.contains(/"first_view_end": ?4\d{6},/))
+    }
 }

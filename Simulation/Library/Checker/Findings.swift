@@ -52,10 +52,11 @@ package struct Findings: Sendable {
     mutating func addToTrace(_ record: TraceRecord) { trace?.append(record) }
 
     mutating func addToTrace(_ kind: TraceRecord.Kind, of lease: ObservedLease, text: String = "") {
-        addToTrace(
-            TraceRecord(
-                kind, at: now, client: lease.client, worker: lease.caller, resource: lease.resource,
-                attempt: lease.attempt, value: lease.end, text: text))
+        var record = TraceRecord(
+            kind, at: now, client: lease.client, worker: lease.caller, resource: lease.resource,
+            attempt: lease.attempt, value: lease.end, text: text)
+        record.fencingToken = lease.fencingToken
+        addToTrace(record)
     }
 
     mutating func takeTrace() -> [TraceRecord] {

@@ -1,4 +1,4 @@
-/// Adds attempts and leases to the trace, from which timelines are drawn.
+/// Adds attempts, leases and writes to the trace, from which timelines are drawn.
 struct LeaseTracer: Monitor {
     func observe(_ event: MonitorEvent, in run: RunState, findings: inout Findings) {
         switch event {
@@ -11,6 +11,8 @@ struct LeaseTracer: Monitor {
             findings.addToTrace(.hold, of: run.leases[id])
         case .lease(.closed(let id)):
             findings.addToTrace(.holdEnd, of: run.leases[id], text: run.leases[id].ending?.words ?? "")
+        case .after(.writeArrived(let id, _, isAccepted: true)):
+            findings.addToTrace(.write, of: run.leases[id], text: "the resource accepted a write")
         default: break
         }
     }

@@ -7,7 +7,7 @@ extension RunReport {
     struct Span {
         /// Decides how it is drawn.
         let kind: String
-        /// `node 2`, `client 1`, or `faults`.
+        /// `node 2`, `client 1`, `resource` or `faults`.
         let lane: String
         let from: Int64
         var to: Int64
@@ -15,6 +15,8 @@ extension RunReport {
         /// The client whose colour it has, and its lock.
         var client: Int?
         var resource: Int?
+        /// The short text that is drawn, if it differs from the tooltip.
+        var label: String?
     }
 
     /// The most leases, keys and events on a page.
@@ -51,9 +53,11 @@ extension RunReport {
         let data = JSON.record([
             "first_lock": JSON(worst.first ?? 0),
             "end": .number(outcome.duration / 1_000),
+            "first_view_end": .number(endOfAction(in: drawn) / 1_000),
             "locks": .array((0..<schedule.options.resources).map { .string("lock \(Format.letter($0))") }),
             "lanes": .array(
                 (0..<schedule.options.clients).map { .string("\(client: $0)") }
+                    + (spans.contains { $0.lane == "resource" } ? ["resource"] : [])
                     + (0..<schedule.options.nodes).map { .string("\(node: $0)") }),
             "spans": .array(drawn.map(\.json)),
         ])
@@ -63,6 +67,7 @@ extension RunReport {
                 \(summary)
                 <h2>Timeline</h2>
                 <p class="help">A client's bar is its lease, and a node's bar is the key of the client with the same colour.
+                \(schedule.options.fencedClients > 0 ? "Tokens are numbered from 1 here; the real ones are timestamps." : "")
                 Hover for details, and drag to zoom. \(note)</p>
                 <p><button id="in">Zoom in</button> <button id="out">Zoom out</button> <button id="earlier">Earlier</button>
                 <button id="later">Later</button>
@@ -79,12 +84,22 @@ extension RunReport {
                 """)
     }
 
+    /// Where the first view ends: soon after the last event, so that an idle end of the run takes no room.
+    private func endOfAction(in spans: [Span]) -> Int64 {
+        let last = spans.map { $0.lane == "resource" ? $0.from : min($0.to, outcome.duration) }.reduce(0, max)
+        return last > 0 ? min(last + last / 8, outcome.duration) : outcome.duration
+    }
+
     /// A label for each fault, a shade on each lane that it affects, the skipped steps and the overlaps.
     private var faultSpans: [Span] {
         let faults = schedule.faults.flatMap { fault in
             let lanes = fault.nodes.map { "\(node: $0)" } + fault.clients.map { "\(client: $0)" }
+            let label =
+                fault.kind.pausesClient || fault.kind == .pauseNode ? "paused" : fault.kind.stopsNode ? "down" : ""
             return [Span(kind: "fault", lane: "faults", from: fault.at, to: fault.end, text: fault.sentence)]
-                + lanes.map { Span(kind: "shade", lane: $0, from: fault.at, to: fault.end, text: fault.sentence) }
+                + lanes.map {
+                    Span(kind: "shade", lane: $0, from: fault.at, to: fault.end, text: fault.sentence, label: label)
+                }
         }
         let skipped = outcome.skippedSteps.map {
             Span(kind: $0.kind.rawValue, lane: "\(client: $0.client)", from: $0.at, to: $0.at, text: $0.text)
@@ -98,7 +113,8 @@ extension RunReport {
     }
 
     var traceSpans: [Span] {
-        let events = trace.filter { [.loss, .failure, .staleWrite, .fencedWrite].contains($0.kind) }.map {
+        let tokens = tokenNames
+        let events = trace.filter { [.loss, .failure].contains($0.kind) }.map {
             Span(
                 kind: $0.kind.rawValue, lane: "\(client: $0.client)", from: $0.at, to: $0.at, text: $0.text,
                 resource: $0.resource)
@@ -116,15 +132,45 @@ extension RunReport {
         let leases = Self.spans(of: trace.filter { [.hold, .holdEnd].contains($0.kind) }, by: { [$0.worker] }) {
             record in
             guard record.kind == .hold else { return nil }
+            let token = tokens[record.fencingToken]
             return Span(
                 kind: "lease", lane: "\(client: record.client)", from: record.at, to: record.value,
-                text: "holds lock \(Format.letter(record.resource))", client: record.client, resource: record.resource)
+                text: "holds lock \(Format.letter(record.resource))" + (token.map { " with \($0)" } ?? ""),
+                client: record.client, resource: record.resource, label: token.map { "holds \($0)" })
         }
         let quarantines = Self.spans(of: trace.filter { $0.kind == .quarantine }, by: { [$0.node] }) {
             Span(
                 kind: "quarantine", lane: "\(node: $0.node)", from: $0.at, to: $0.value, text: "quarantine: \($0.text)")
         }
-        return keys + leases + quarantines + events
+        return keys + leases + quarantines + events + writeSpans(tokens: tokens)
+    }
+
+    /// Real tokens have 16 digits, and only their order matters.
+    private var tokenNames: [Int64?: String] {
+        let tokens = Set(trace.compactMap(\.fencingToken)).sorted()
+        return Dictionary(uniqueKeysWithValues: zip(tokens, 1...).map { ($0, "token \($1)") })
+    }
+
+    /// The state of the resource, and an arrow for each write. Unless a script says when to write, holders write all
+    /// the time, so only the stale and the refused writes get an arrow.
+    private func writeSpans(tokens: [Int64?: String]) -> [Span] {
+        let accepted = trace.filter { $0.kind == .write }
+        let states = Self.spans(of: accepted, by: { [$0.resource] }) { write in
+            let text = tokens[write.fencingToken].map { "has seen \($0)" } ?? "data of \(client: write.client)"
+            return Span(
+                kind: "data", lane: "resource", from: write.at, to: outcome.duration, text: text, client: write.client,
+                resource: write.resource)
+        }
+        let late = trace.filter { [.staleWrite, .fencedWrite].contains($0.kind) }
+        let timely = accepted.filter { write in schedule.options.scripted && !late.contains { $0.at == write.at } }
+        return states
+            + (late + timely).map { write in
+                let result = [.staleWrite: "stale, accepted", .fencedWrite: "refused"][write.kind, default: "accepted"]
+                return Span(
+                    kind: write.kind.rawValue, lane: "\(client: write.client)", from: write.at, to: write.at,
+                    text: write.text, resource: write.resource,
+                    label: "\(tokens[write.fencingToken, default: "write"]): \(result)")
+            }
     }
 
     /// Each record says what is true of its subject from now on, until the end of its span. It cuts the subject's last span short,
@@ -157,7 +203,7 @@ extension RunReport.Span {
         .record([
             "kind": .string(kind), "lane": .string(lane), "from": .number(from / 1_000), "to": .number(to / 1_000),
             "text": .string(text.replacing("`", with: "'")), "client": client.map { JSON($0) },
-            "lock": resource.map { JSON($0) },
+            "lock": resource.map { JSON($0) }, "label": label.map(JSON.string),
         ])
     }
 }

@@ -2,8 +2,8 @@
 enum TimelineScript {
     static let style = """
         #timeline { user-select: none; cursor: crosshair; overflow-x: auto; }
-        text { fill: var(--ink); font: 12px system-ui, sans-serif; }
-        .inside { fill: #000; font-size: 11px; pointer-events: none; }
+        text { fill: var(--ink); font: 13px system-ui, sans-serif; }
+        .inside { fill: #000; font-size: 12px; pointer-events: none; }
         .grid { stroke: var(--faint); }
         .shade { fill: #888; opacity: .3; }
         .fault { fill: var(--soft); }
@@ -11,6 +11,7 @@ enum TimelineScript {
         .overlap { fill: var(--bad); opacity: .25; }
         .violation { fill: var(--bad); stroke: var(--bad); }
         .bad { fill: var(--bad); color: var(--bad); font-weight: 700; }
+        .arrow { fill: currentColor; stroke: currentColor; stroke-width: 1.5; }
         #legend span { display: inline-block; margin-right: 1.2rem; }
         #locks { margin-left: 1rem; }
         """
@@ -25,14 +26,14 @@ enum TimelineScript {
         const hues = [210, 130, 290, 25, 175, 330, 85, 250];
         const symbols = {
           "loss": ["✖", "loss reported"], "failure": ["|", "request failed"], "skipped": ["○", "step skipped"],
-          "stale-write": ["▼", "stale write"], "fenced-write": ["▽", "write refused by fencing"],
         };
+        const arrows = {"write": "", "stale-write": "bad", "fenced-write": "bad"};
         const areas = {
           shade: "affected by a fault", quarantine: "quarantine", overlap: "two holders", violation: "violation",
         };
         const colour = client => `hsl(${hues[client % hues.length]} 70% 70%)`;
-        const left = 70, laneHeight = 42, rowHeight = 22, letterWidth = 7, listLimit = 2000;
-        let view = {from: 0, to: data.end}, right = 0, dragStart = 0;
+        const left = 70, laneHeight = 46, rowHeight = 22, letterWidth = 7, listLimit = 2000;
+        let view = {from: 0, to: data.first_view_end}, right = 0, dragStart = 0;
 
         const x = time => left + Math.min(Math.max((time - view.from) / (view.to - view.from), 0), 1) * (right - left);
         const title = span => `<title>${period(span)}: ${escaped(span.text)}</title>`;
@@ -43,10 +44,29 @@ enum TimelineScript {
             fill="${colour(span.client ?? 0)}">${title(span)}</rect>`;
         }
 
-        function labelledBar(span, y, height) {
+        // The longest form of a span's label that fits into its bar.
+        function caption(span, y, style) {
+          const label = span.label ?? span.text;
           const fits = text => text.length * letterWidth <= x(span.to) - x(span.from);
-          const text = [span.text, span.text.split(":")[0]].filter(fits).slice(0, 1).join("");
-          return bar(span, y, height) + `<text class="inside" x="${x(span.from) + 4}" y="${y + height / 2 + 4}">${escaped(text)}</text>`;
+          const text = [label, label.split(":")[0]].find(fits) ?? "";
+          return `<text class="${style}" x="${x(span.from) + 4}" y="${y}">${escaped(text)}</text>`;
+        }
+
+        const labelledBar = (span, y, height) => bar(span, y, height) + caption(span, y + height / 2 + 4, "inside");
+
+        // An arrow leads from each writer to the resource. Its label goes to a side that has room, if there is one.
+        function writes(spans, y) {
+          const tip = y("resource") + 21;
+          let taken = left;
+          return spans.map((span, index) => {
+            const at = x(span.from), width = span.label.length * (letterWidth + .5), next = spans[index + 1];
+            const fitsRight = at + 7 + width <= (next ? x(next.from) : right + 30), fitsLeft = at - 7 - width >= taken;
+            taken = fitsRight ? at + 7 + width : at;
+            const label = `<text class="${arrows[span.kind]}" x="${fitsRight ? at + 7 : at - 7}" y="${tip - 6}"
+              text-anchor="${fitsRight ? "start" : "end"}">${span.label}</text>`;
+            return `<path class="arrow ${arrows[span.kind]}" d="M${at} ${y(span.lane) + 25}V${tip}l-3 -8h6l-3 8">${title(span)}</path>`
+              + (fitsRight || fitsLeft ? label : "");
+          }).join("");
         }
 
         // Each fault takes the first row in which its bar and its label have room.
@@ -83,6 +103,7 @@ enum TimelineScript {
             ...clients.map(client => `${swatch(`fill="${colour(client)}"`)} ${data.lanes[client]}`),
             ...inView(areas).map(([kind, text]) => `${swatch(`class="${kind}"`)} ${text}`),
             ...inView(symbols).map(([, [symbol, text]]) => `<b class="bad">${symbol}</b> ${text}`),
+            spans.some(span => span.kind in arrows) ? "↓ write" : "",
           ].map(entry => `<span>${entry}</span>`).join("");
         }
 
@@ -99,14 +120,16 @@ enum TimelineScript {
             `<svg width="${right + 30}" height="${bottom + 22}">`, faults.svg, grid(top, bottom),
             ...data.lanes.map(lane => `<text y="${y(lane) + 24}">${lane}</text>
               <line class="grid" x2="${right}" y1="${y(lane) + laneHeight}" y2="${y(lane) + laneHeight}"/>`),
-            layer("shade", span => bar(span, y(span.lane), laneHeight)),
+            layer("shade", span => bar(span, y(span.lane), laneHeight) + caption(span, y(span.lane) + 40, "")),
             layer("overlap", span => bar(span, top, y("node 1") - top)),
             layer("lease", span => labelledBar(span, y(span.lane) + 5, 20)),
+            layer("data", span => labelledBar(span, y(span.lane) + 22, 20)),
             layer("key", span => labelledBar(span, y(span.lane) + 5, 16)),
             layer("quarantine", span => labelledBar(span, y(span.lane) + 23, 15)),
             layer("violation", span => bar(span, top, bottom - top)),
+            writes(spans.filter(span => span.kind in arrows), y),
             ...Object.entries(symbols).map(([kind, [symbol]]) => layer(kind, span =>
-              `<text class="bad" x="${x(span.from)}" y="${y(span.lane) + (kind.endsWith("-write") ? 20 : 37)}" text-anchor="middle">${symbol}${title(span)}</text>`)),
+              `<text class="bad" x="${x(span.from)}" y="${y(span.lane) + 40}" text-anchor="middle">${symbol}${title(span)}</text>`)),
             "</svg>",
           ].join("");
           element("legend").innerHTML = legend(spans);

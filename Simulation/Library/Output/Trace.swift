@@ -23,6 +23,8 @@ package struct TraceRecord: Hashable, Sendable {
         case client
         case fault
         case faultEnd = "fault-end"
+        /// The protected resource accepts a write. If it is stale, a `staleWrite` comes before it.
+        case write
         case staleWrite = "stale-write"
         case fencedWrite = "fenced-write"
         case violation
@@ -40,6 +42,7 @@ package struct TraceRecord: Hashable, Sendable {
     /// An expiry in nanoseconds of true time, or the index of a fault.
     package var value: Int64
     package var text: String
+    package var fencingToken: Int64?
 
     package init(
         _ kind: Kind, at: Int64, client: Int = -1, node: Int = -1, worker: Int = -1, resource: Int = -1,
@@ -65,6 +68,7 @@ package struct TraceRecord: Hashable, Sendable {
             "node": present(node), "worker": present(worker), "resource": present(resource),
             "attempt": present(Int(attempt)),
             "until_us": isTime && value >= 0 ? .number(value / 1_000) : nil,
+            "token": fencingToken.map(JSON.number),
             "text": text.isEmpty ? nil : .string(text),
         ])
     }
