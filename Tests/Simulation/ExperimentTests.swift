@@ -26,7 +26,12 @@ struct ExperimentTests {
         let chart = try #require(simulator.folder.text(of: "out/runs_with_overlap.svg"))
         let labels = chart.matches(of: />([^<]*)<\/text>/).map(\.1)
         #expect(
-            labels.suffix(6) == ["20s", "30s", "(default)", "ttl", "lock = textbook", "lock = swift-redlock (default)"])
+            labels.suffix(6) == [
+                "20", "30", "(default)", "TTL (seconds)", "Lock: textbook", "Lock: swift-redlock (default)",
+            ])
+        #expect(!links.contains("overlaps.svg"), "that is no column of the table")
+        let marks = simulator.folder.text(of: "out/runs_with_stale_write.svg")?.ranges(of: #"class="overlap""#)
+        #expect(marks?.count == 3, "two cells and the legend")
 
         let command = try Simulator.printedRun(in: #require(simulator.folder.text(of: "out/timeline-3.html")))
         #expect(command.ranges(of: "--at").count == 1)

@@ -6,9 +6,9 @@ import Testing
 @Suite("Plots", .throttled(.computation))
 struct PlotTests {
     private static let plot = Plot(
-        title: "pause, s", limit: .infinity,
-        horizontal: Plot.Axis(name: "ttl < 1 s & more", labels: ["1 s", "2 s", "3 s"]),
-        series: Plot.Axis(name: "lock", labels: ["plain", "a > b"], defaults: ["plain"]),
+        title: "pause", unit: "seconds", limit: .infinity,
+        horizontal: Plot.Axis(title: "work & wait", labels: ["1s", "2s", "3s"], numbers: [1, 2, 3], unit: "seconds"),
+        series: Plot.Axis(title: "lock", labels: ["plain", "a > b"], defaults: ["plain"]),
         values: [Estimate(value: 0, interval: 0...1), nil, Estimate(value: 12, interval: 10...15), nil, nil, nil])
 
     @Test("are well-formed SVG")
@@ -24,13 +24,13 @@ struct PlotTests {
     func grid() throws {
         let svg = Plot.grid(of: [Self.plot, Self.plot, Self.plot], title: "three")
         #expect(try Self.elements(of: svg).count { $0 == "circle" } == 9)
-        #expect(svg.matches(of: /translate\((.*)\)/).map(\.1) == ["0 0", "506 0", "0 398"])
-        #expect(svg.contains(#"viewBox="0 0 1012 796""#))
+        #expect(svg.matches(of: /translate\((.*)\)/).map(\.1) == ["0 0", "524 0", "0 398"])
+        #expect(svg.contains(#"viewBox="0 0 1048 796""#))
     }
 
     @Test("name the measure, its unit and the axis")
     func labels() {
-        for text in ["Pause, s", "ttl &lt; 1 s &amp; more", "2 s", "lock = plain (default)", "lock = a &gt; b"] {
+        for text in ["Pause", "Seconds", "Work &amp; wait (seconds)", "2", "Lock: plain (default)", "Lock: a &gt; b"] {
             #expect(Self.plot.svg.contains(">\(text)</text>"), "\(text)")
         }
     }
@@ -44,6 +44,23 @@ struct PlotTests {
     @Test("have a scale that ends above the highest bar")
     func scale() {
         #expect(Self.plot.svg.contains(">20</text>"), "15 % is the highest")
+    }
+
+    @Test(
+        "place numbers by their value, on a logarithmic scale only if their range is wide",
+        arguments: [
+            ("ttl=10s,20s,100s", "TTL", "seconds", [5, 15, 95]), ("ttl=1s,10s,100s", "TTL", "seconds", [5, 50, 95]),
+            ("delay.by=0ms,1ms,900ms", "size of the delay", "milliseconds", [5, 5, 95]),
+            ("rate=10/s,1/s,120/m", "request rate", "per second", [95, 5, 15]),
+            ("drift-factor=1%,2%,10%", "drift factor", "percent", [5, 15, 95]),
+            ("nodes=1,2,10", "number of nodes", "", [5, 15, 95]), ("quarantine=off,5s", "quarantine", "", [25, 75]),
+            ("node=1,5", "node of the delay", "", [25, 75]),
+        ])
+    func axis(values: String, title: String, unit: String, percentages: [Int]) throws {
+        let run = try RunDescription(text: "at 1s delay node 1 by 1ms")
+        let axis = try Experiment(run, axes: [Experiment.Axis(values)], seeds: 1).plotAxis(0)
+        #expect(axis.title == title && axis.unit == unit)
+        #expect(axis.positions.map { Int(($0 * 100).rounded()) } == percentages)
     }
 
     /// The names of all elements, in order. Checks that elements close in the right order.

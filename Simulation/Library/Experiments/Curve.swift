@@ -18,6 +18,8 @@ package struct Curve: Sendable {
 
     /// The first cell of the curve's row in the table of limits.
     let name: String
+    /// What the sizes measure, as the title of an axis.
+    var quantity = "length of the fault"
     let unit: String
     /// In ascending order.
     let sizes: [Double]
@@ -72,10 +74,14 @@ extension Curve {
     package static let all = [
         Curve(name: "Restart", unit: "s", sizes: outages) { [requests(during: "restart node 1", seconds: $0)] },
         Curve(name: "Stall", unit: "s", sizes: outages) { [requests(during: "pause node 1", seconds: $0)] },
-        Curve(name: "Latency", unit: "s", sizes: [0.25, 0.5, 0.75, 1, 1.25, 1.5, 1.75, 2]) {
+        Curve(
+            name: "Latency", quantity: "mean round-trip time", unit: "s",
+            sizes: [0.25, 0.5, 0.75, 1, 1.25, 1.5, 1.75, 2]
+        ) {
             [requests(during: "delay node 1 by \(Format.number($0))s", seconds: 30)]
         },
-        Curve(name: "Fleet", unit: "leaders", sizes: [4, 8, 12, 16, 24, 32, 40, 48, 64]) { size in
+        Curve(name: "Fleet", quantity: "number of leaders", unit: "leaders", sizes: [4, 8, 12, 16, 24, 32, 40, 48, 64])
+        { size in
             ["pause node 1", "restart node 1"].map { leaders(Int(size), during: $0) }
         },
     ]

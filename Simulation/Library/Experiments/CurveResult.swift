@@ -35,10 +35,11 @@ package struct CurveResult: Sendable {
     private var plot: Plot {
         let worst = points.flatMap { [$0.samples.map(\.failures).max(), $0.samples.map(\.patientFailures).max()] }
         return Plot(
-            title: "\(curve.name): failed requests and lost locks", limit: .infinity,
+            title: "\(curve.name): failed requests and lost locks", unit: "failures in the worst run", limit: .infinity,
             horizontal: Plot.Axis(
-                name: "\(curve.name.lowercased()), \(curve.unit)", labels: curve.sizes.map(Format.number)),
-            series: Plot.Axis(name: "lock", labels: ["swift-redlock", "textbook, with timeouts of 5 s"]),
+                title: curve.quantity, labels: curve.sizes.map(curve.label), numbers: curve.sizes,
+                unit: curve.unit == "s" ? "seconds" : ""),
+            series: Plot.Axis(title: "lock", labels: ["swift-redlock", "textbook, with timeouts of 5 s"]),
             values: worst.map { $0.flatMap { Estimate(meanOf: [Double($0)], atMost: .infinity) } })
     }
 }

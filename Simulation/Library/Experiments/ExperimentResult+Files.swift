@@ -1,6 +1,6 @@
 import RedlockCommandSupport
 
-// The folder of an experiment: results.csv, a chart for each column that varies, a timeline for each failing cell, and index.html.
+// The folder of an experiment: results.csv, a chart for each column of the table that varies, a timeline for each failing cell, and index.html.
 
 extension ExperimentResult {
     package typealias File = (name: String, text: String)
@@ -35,7 +35,6 @@ extension ExperimentResult {
         let title: String
         let unit: String
         let limit: Double
-        let isLogarithmic: Bool
         let values: [Estimate?]
 
         /// The line that replaces its chart; nil if the rows differ.
@@ -49,14 +48,13 @@ extension ExperimentResult {
         let shares = Self.symptoms.prefix(3).map { symptom in
             Series(
                 column: symptom.column, title: "runs with \(symptom.title)", unit: "%", limit: 100,
-                isLogarithmic: false,
                 values: rows.map { Estimate(count: $0.count(symptom), of: $0.samples.count) })
         }
         return shares
-            + Metric.all.filter { isMeasured($0) && $0.column != Metric.availability.column }.map { metric in
+            + metrics.filter(isMeasured).map { metric in
                 Series(
                     column: metric.column, title: metric.title, unit: metric.unit, limit: metric.limit,
-                    isLogarithmic: metric.isLogarithmic, values: rows.map { $0.mean(metric) })
+                    values: rows.map { $0.mean(metric) })
             }
     }
 
@@ -64,15 +62,15 @@ extension ExperimentResult {
 
     /// The first axis runs to the right, and each value of the second one is a line.
     private func chart(of series: Series) -> File {
-        let axes = experiment.axes.enumerated().map { index, axis in
-            Plot.Axis(
-                name: axis.name, labels: axis.values,
-                defaults: axis.values.filter { experiment.isDefault($0, onAxis: index) })
+        let axes = experiment.axes.indices.map(experiment.plotAxis) + [Plot.Axis(), Plot.Axis()]
+        let unit = ["%": "percent", "s": "seconds", "ms": "milliseconds"][series.unit, default: series.unit]
+        var plot = Plot(
+            title: series.title, unit: unit, limit: series.limit, horizontal: axes[0], series: axes[1],
+            values: series.values)
+        // Otherwise an unsafe lock would simply look faster.
+        if series.column != Symptom.overlap.column {
+            plot.overlaps = Set(rows.indices.filter { rows[$0].hasTwoHolders })
         }
-        let padded = axes + [Plot.Axis(), Plot.Axis()]
-        let plot = Plot(
-            title: "\(series.title), \(series.unit)", limit: series.limit, horizontal: padded[0], series: padded[1],
-            values: series.values, isLogarithmic: series.isLogarithmic)
         return (series.column + ".svg", plot.svg)
     }
 
@@ -81,7 +79,8 @@ extension ExperimentResult {
         let command = "\(experiment.base.command("experiment"))\(options) --seeds \(experiment.seeds)"
         let body = zip(table.dropFirst(), rows).map { cells, row in
             let link = row.example.map { "<a href=\"\(timelineName(ofRun: $0.run))\">\($0.symptom.title)</a>" }
-            return "<tr>\(Markup.elements("td", texts: cells))<td>\(link ?? "")</td></tr>"
+            let style = row.hasTwoHolders ? " style=\"color: var(--bad); font-weight: 600\"" : ""
+            return "<tr\(style)>\(Markup.elements("td", texts: cells))<td>\(link ?? "")</td></tr>"
         }
         return Markup.page(
             title: "Experiment",
@@ -92,7 +91,7 @@ extension ExperimentResult {
                 \(body.joined(separator: "\n"))
                 </table>
                 <p>\(Markup.escaped(caption))</p>
-                <p class="help">A timeline shows one run of its row, reduced to the faults that matter. The bars in the charts are
+                <p class="help">Rows in bold red had two holders. A timeline shows one run of its row, reduced to the faults that matter. The bars in the charts are
                 95 % confidence intervals. <a href="results.csv">results.csv</a> has all figures.</p>
                 <ul>\(Markup.elements("li", texts: series.compactMap(\.constant)))</ul>
                 \(charts.map { "<img src=\"\($0.name)\" alt=\"\($0.name.dropLast(4))\">" }.joined(separator: "\n"))

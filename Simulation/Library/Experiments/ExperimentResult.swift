@@ -10,6 +10,8 @@ package struct ExperimentResult: Sendable {
 
         func count(_ symptom: Symptom) -> Int { samples.count { $0.symptoms.contains(symptom.column) } }
 
+        var hasTwoHolders: Bool { count(.overlap) > 0 }
+
         func mean(_ metric: Metric) -> Estimate? {
             Estimate(meanOf: samples.compactMap { $0.metrics[metric.column] }, atMost: metric.limit)
         }
@@ -47,11 +49,14 @@ package struct ExperimentResult: Sendable {
 
     func isMeasured(_ metric: Metric) -> Bool { rows.contains { $0.mean(metric) != nil } }
 
+    /// The means that the table and the charts show.
+    var metrics: [Metric] {
+        isMeasured(.granted) ? [.granted, .unavailability, .latency(percentile: 99), .outage] : [.heldTime, .outage]
+    }
+
     /// The main columns: a header, and a row for each cell.
     var table: [[String]] {
         let symptoms = Self.symptoms.prefix(3)
-        let metrics =
-            isMeasured(.granted) ? [Metric.granted, .latency(percentile: 99), .outage] : [.heldTime, .outage]
         func text(_ value: Double?, unit: String) -> String {
             value.map { "\(Format.number(($0 * 100).rounded() / 100)) \(unit)" } ?? "-"
         }
@@ -93,7 +98,9 @@ package struct ExperimentResult: Sendable {
     package var lines: [String] {
         let examples = rows.compactMap(\.example)
         let worst = Symptom.all.flatMap { symptom in examples.filter { $0.symptom.column == symptom.column } }.prefix(1)
-        return Columns.aligned(table, left: experiment.axes.count) + [""] + Page.wrapped(caption)
+        let marked = zip(Columns.aligned(table, left: experiment.axes.count), [false] + rows.map(\.hasTwoHolders))
+            .map { line, isMarked in isMarked ? Console.styled(line + "  <- two holders", style: .bad) : line }
+        return marked + [""] + Page.wrapped(caption)
             + worst.map { "A run with \($0.symptom.title):\n  \(experiment.description(ofRun: $0.run).command())" }
     }
 

@@ -32,16 +32,15 @@ struct Metric: Sendable {
     let title: String
     let unit: String
     var limit = Double.infinity
-    var isLogarithmic = false
     /// Nil if the run does not have it.
     let value: @Sendable (Outcome, Load?) -> Double?
 
     static let availability = shareOfRequests(column: "availability_percent", title: "requests answered") {
         $0.latencies.count + $0.declinedRequests
     }
-    /// On a linear scale, an availability of 99 % looks like one of 99.9 %.
+    /// In a chart, an availability of 99 % looks like one of 99.9 %.
     static let unavailability = Metric(
-        column: "unavailability_percent", title: "requests not answered", unit: "%", limit: 100, isLogarithmic: true
+        column: "unavailability_percent", title: "requests not answered", unit: "%", limit: 100
     ) {
         availability.value($0, $1).map { 100 - $0 }
     }

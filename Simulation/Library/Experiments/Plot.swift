@@ -4,14 +4,9 @@ import RedlockPlatform
 /// Lines with error bars over a few points, as one SVG file. It is readable on white and on black, and without
 /// distinguishing colours. The same values give the same bytes.
 struct Plot {
-    struct Axis {
-        var name = ""
-        var labels = [""]
-        /// The labels that are marked as the default.
-        var defaults: [String] = []
-    }
-
+    /// What is measured, in words.
     let title: String
+    let unit: String
     /// The highest possible value.
     let limit: Double
     let horizontal: Axis
@@ -19,15 +14,21 @@ struct Plot {
     let series: Axis
     /// For each point and each line; the line changes fastest.
     let values: [Estimate?]
-    /// Whether each step of the vertical scale is a factor of ten. Lower values are drawn at its bottom.
-    var isLogarithmic = false
+    /// The indices of the values whose runs had two holders.
+    var overlaps: Set<Int> = []
 
+    /// Whether each step of the vertical scale is a factor of ten. Lower values are drawn at its bottom.
+    private var isLogarithmic: Bool { Self.isWide(values.compactMap { $0?.value }) }
     /// Whether the points are on a scale. If they are only cases, no line joins them.
-    private var isOrdered: Bool { horizontal.labels.allSatisfy { $0.contains(where: \.isNumber) } }
-    private var width: Double { max(430, Double(horizontal.labels.count * 46)) }
+    private var isOrdered: Bool { horizontal.numbers != nil }
+    private var width: Double { max(430, Double(ticks.count) * ticks.map(Self.width).reduce(0, max)) }
+    private var ticks: [String] { horizontal.numbers?.map(Format.number) ?? horizontal.labels }
+
+    /// The room that a label needs, with a gap to the next one.
+    private static func width(of label: String) -> Double { 7.5 * Double(label.count) + 4 }
 
     private static let height = 240.0
-    private static let left = 58.0
+    private static let left = 76.0
     private static let top = 34.0
     private static let margin = 18.0
     private static let legendTop = top + height + 70
@@ -42,7 +43,9 @@ struct Plot {
 
     private var names: [String] { series.labels.filter { !$0.isEmpty } }
     private var outerWidth: Double { Self.left + width + Self.margin }
-    private var outerHeight: Double { Self.legendTop + Double(names.count) * Self.legendLine }
+    private var outerHeight: Double {
+        Self.legendTop + Double(names.count + (overlaps.isEmpty ? 0 : 1)) * Self.legendLine
+    }
 
     var svg: String { Self.file(title: title, width: outerWidth, height: outerHeight, content: content) }
 
@@ -79,9 +82,12 @@ struct Plot {
             text += path(index, points: [(Self.left, y - 4), (Self.left + 40, y - 4)])
             text += marker(index, x: Self.left + 20, y: y - 4)
             let mark = series.defaults.contains(name) ? " (default)" : ""
-            text += label("\(series.name) = \(name)\(mark)", x: Self.left + 50, y: y, anchor: "start")
+            text += label("\(series.title.capitalizedFirst): \(name)\(mark)", x: Self.left + 50, y: y, anchor: "start")
         }
-        return text
+        guard !overlaps.isEmpty else { return text }
+        let y = Self.legendTop + Double(names.count) * Self.legendLine
+        return text + halo(x: Self.left + 20, y: y - 4)
+            + label("Some runs had two holders", x: Self.left + 50, y: y, anchor: "start")
     }
 
     private static var style: String {
@@ -89,25 +95,24 @@ struct Plot {
             -> String
         {
             let series = Self.strokes.indices.map {
-                ".s\($0){stroke:\(pick(Self.strokes[$0]))}.f\($0){fill:\(pick(Self.strokes[$0]))}"
+                ".s\($0){stroke:\(pick(Self.strokes[$0]))}"
             }
             return "text{fill:\(ink)}.back{fill:\(back)}.grid{stroke:\(faint)}.axis{stroke:\(ink)}" + series.joined()
         }
         return """
-            text{font:12px system-ui,sans-serif}.title{font-weight:600}.line{fill:none;stroke-width:2}
+            .overlap{fill:#f85149;fill-opacity:.25}text{font:13px system-ui,sans-serif}.title{font-weight:600}.line{fill:none;stroke-width:2}
             \(colours("#1f2328", "#d1d9e0", "#ffffff") { $0.0 })
             @media (prefers-color-scheme:dark){\(colours("#f0f6fc", "#3d444d", "#0d1117") { $0.1 })}
             """
     }
 
-    /// The end of the vertical scale. A percentage always has its whole range, so that error bars around zero do not look like data.
+    /// The end of the vertical scale.
     private var scaleEnd: Double {
-        limit.isFinite ? limit : Self.roundedUp(values.compactMap { $0?.interval.upperBound }.reduce(0.2, max))
+        let highest = values.compactMap { $0?.interval.upperBound }.reduce(0.2, max)
+        return min(limit, isLogarithmic ? pow(10, max(1, log10(highest).rounded(.up))) : Self.roundedUp(highest))
     }
 
-    private func x(_ point: Int) -> Double {
-        Self.left + width * (Double(point) + 0.5) / Double(horizontal.labels.count)
-    }
+    private func x(_ point: Int) -> Double { Self.left + width * horizontal.positions[point] }
     private func y(_ value: Double) -> Double {
         Self.top + Self.height * (isLogarithmic ? min(log10(scaleEnd / value) / 4, 1) : 1 - value / scaleEnd)
     }
@@ -118,28 +123,46 @@ struct Plot {
             let value = scaleEnd * (isLogarithmic ? pow(10, Double(step - 4)) : Double(step) / 4)
             text += rule(step == 0 ? "axis" : "grid", from: (Self.left, y(value)), to: (Self.left + width, y(value)))
             text += label(
-                (isLogarithmic && step == 0 ? "≤ " : "") + number(value), x: Self.left - 6, y: y(value) + 4,
+                (isLogarithmic && step == 0 ? "≤ " : "") + Format.number(value), x: Self.left - 6, y: y(value) + 4,
                 anchor: "end")
         }
-        for (point, name) in horizontal.labels.enumerated() {
-            text += label(name, x: x(point), y: y(0) + 18, anchor: "middle")
-            if horizontal.defaults.contains(name) {
-                text += label("(default)", x: x(point), y: y(0) + 32, anchor: "middle")
+        let vertical = unit.capitalizedFirst + (isLogarithmic ? " (log scale)" : "")
+        let upright = label(vertical, x: -Self.top - Self.height / 2, y: 16, anchor: "middle")
+        return text + "<g transform=\"rotate(-90)\">\(upright)</g>\n" + horizontalAxis
+    }
+
+    private var pointsFromLeft: [Int] { horizontal.labels.indices.sorted { x($0) < x($1) } }
+
+    private var horizontalAxis: String {
+        var text = ""
+        var lastLabelEnd = 0.0
+        for point in pointsFromLeft {
+            text += rule("axis", from: (x(point), y(0)), to: (x(point), y(0) + 5))
+            let half = Self.width(of: ticks[point]) / 2
+            guard x(point) - half + 0.5 >= lastLabelEnd else { continue }
+            lastLabelEnd = x(point) + half
+            text += label(ticks[point], x: x(point), y: y(0) + 20, anchor: "middle")
+            if horizontal.defaults.contains(horizontal.labels[point]) {
+                text += label("(default)", x: x(point), y: y(0) + 34, anchor: "middle")
             }
         }
-        return text + label(horizontal.name, x: Self.left + width / 2, y: y(0) + 48, anchor: "middle", style: "title")
+        let notes = [horizontal.unit, horizontal.isLogarithmic ? "log scale" : ""].filter { !$0.isEmpty }
+        let title = horizontal.title.capitalizedFirst + (notes.isEmpty ? "" : " (\(notes.joined(separator: ", ")))")
+        return text + label(title, x: Self.left + width / 2, y: y(0) + 50, anchor: "middle")
     }
 
     private func line(_ index: Int) -> String {
-        // The lines are side by side, so that equal values do not hide each other.
-        let shift = (Double(index) - Double(series.labels.count - 1) / 2) * 7
-        let points = horizontal.labels.indices.compactMap { point in
-            values.dropFirst(point * series.labels.count + index).first?.map { (x: x(point) + shift, estimate: $0) }
+        // Cases are side by side, so that equal values do not hide each other. On a scale, a shift would be false.
+        let shift = isOrdered ? 0 : (Double(index) - Double(series.labels.count - 1) / 2) * 14
+        let points = pointsFromLeft.compactMap { point in
+            let cell = point * series.labels.count + index
+            return values.dropFirst(cell).first?.map { (x: x(point) + shift, estimate: $0, cell: cell) }
         }
-        let bars = points.map { x, estimate in
-            rule(
-                "s\(index % Self.strokes.count)", from: (x, y(estimate.interval.lowerBound)),
-                to: (x, y(estimate.interval.upperBound)))
+        let bars = points.map { x, estimate, cell in
+            (overlaps.contains(cell) ? halo(x: x, y: y(estimate.value)) : "")
+                + rule(
+                    "s\(index % Self.strokes.count)", from: (x, y(estimate.interval.lowerBound)),
+                    to: (x, y(estimate.interval.upperBound)))
                 + marker(index, x: x, y: y(estimate.value))
         }
         return path(index, points: points.map { ($0.x, y($0.estimate.value)) }) + bars.joined()
@@ -153,15 +176,19 @@ struct Plot {
             + " points=\"\(list(points))\"/>\n"
     }
 
-    /// Draws the marker of a line. Each line has its own shape.
+    private func halo(x: Double, y: Double) -> String {
+        "<circle class=\"overlap\" cx=\"\(number(x))\" cy=\"\(number(y))\" r=\"11\"/>\n"
+    }
+
+    /// Each line has its own shape. The shapes are hollow, so that equal values do not hide each other.
     private func marker(_ index: Int, x: Double, y: Double) -> String {
-        let fill = "class=\"f\(index % Self.strokes.count)\""
+        let style = "class=\"line s\(index % Self.strokes.count)\""
         func polygon(_ points: [(Double, Double)]) -> String {
-            "<polygon \(fill) points=\"\(list(points.map { (x + $0.0, y + $0.1) }))\"/>\n"
+            "<polygon \(style) points=\"\(list(points.map { (x + $0.0, y + $0.1) }))\"/>\n"
         }
         switch index % 5 {
-        case 0: return "<circle \(fill) cx=\"\(number(x))\" cy=\"\(number(y))\" r=\"4\"/>\n"
-        case 1: return polygon([(-4, -4), (4, -4), (4, 4), (-4, 4)])
+        case 0: return "<circle \(style) cx=\"\(number(x))\" cy=\"\(number(y))\" r=\"3\"/>\n"
+        case 1: return polygon([(-5, -5), (5, -5), (5, 5), (-5, 5)])
         case 2: return polygon([(0, -5), (5, 4), (-5, 4)])
         case 3: return polygon([(0, -5), (5, 0), (0, 5), (-5, 0)])
         default: return polygon([(0, 5), (5, -4), (-5, -4)])
