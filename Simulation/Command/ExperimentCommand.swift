@@ -20,7 +20,7 @@ enum ExperimentCommand {
             Option(
                 "out", value: .input("FOLDER"),
                 help: "write results.csv, charts, timelines and index.html into this folder"),
-            .jobs,
+            .jobs, .noClient,
         ] + RunDescription.options,
         notes: """
             \(DescriptionLines.help)

@@ -14,7 +14,7 @@ enum RedlockSim {
             RunCommand.subcommand, ExperimentCommand.subcommand, ShrinkCommand.subcommand, RunCommand.faults,
             LiveCommand.subcommand, CheckCommand.subcommand,
         ],
-        forMaintainers: [
+        unlisted: [
             SweepCommand.sweep, MutantCommand.subcommand,
             ExploreCommand.subcommand, SweepCommand.determinism, CoverageCommand.subcommand, CostCommand.subcommand,
             CurvesCommand.subcommand,
@@ -40,6 +40,9 @@ extension Option {
         "jobs", value: .text("J"), help: "number of threads (one per core: \(Parallel.cores))")
     static let mutant = Option(
         "mutant", value: .text("NAME"), help: "break this rule; `mutants --list` names the rules")
+    /// Without this, `--client` would be read as an abbreviation of `--clients`.
+    static let noClient = Option.missing(
+        "client", replacement: "use `live` or `check` to run an adapter, or --clients for the number of clients")
     static let timeLimit = Option("time-limit", value: .text("TIME"), help: "stop after this time: 60s, 2m")
     static let stretch = Option(
         "stretch", value: .text("S"),

@@ -8,7 +8,7 @@ enum RunCommand {
 
     static let subcommand = Subcommand(
         "run", operands: "[FILE...]", summary: "simulates one run with your faults, and says what happened",
-        options: RunDescription.options + outputs,
+        options: RunDescription.options + outputs + [.noClient],
         notes: """
             \(DescriptionLines.help)
 

@@ -8,7 +8,7 @@ enum ShrinkCommand {
     static let subcommand = Subcommand(
         "shrink", operands: "[FILE]", summary: "reduces a run that went wrong to the faults that matter",
         options: [.init("output", short: "o", value: .output("FILE"), help: "save the reduced run as a FILE")]
-            + runOptions,
+            + runOptions + [.noClient],
         notes: """
             Describe the run as for `run`. Faults are removed as long as the worst result
             remains: two holders, a stale write, a lost lock, a failed request or an outage

@@ -6,7 +6,8 @@ import RedlockSimulation
 /// `sweep` and `determinism`: run one description with many seeds, to find bugs.
 enum SweepCommand {
     private static let options =
-        [Option("seeds", value: .text("N"), help: "number of runs (1000)"), .jobs, .timeLimit] + RunDescription.options
+        [Option("seeds", value: .text("N"), help: "number of runs (1000)"), .jobs, .timeLimit, .noClient]
+        + RunDescription.options
 
     static let sweep = Subcommand(
         "sweep", operands: "[FILE]", summary: "searches many random runs for bugs",
@@ -46,6 +47,9 @@ enum SweepCommand {
 
     private static func run(_ arguments: Arguments, repeatingEvery repeated: UInt64) async throws -> SweepReport {
         let given = try DescriptionLines(arguments).read { $0 }
+        guard given.describesEvents || given.settings["lock"] != SimulationOptions.Lock.textbook.rawValue else {
+            throw UsageError("--lock textbook needs a workload or a fault, such as --every '30s kill node any for 2s'")
+        }
         let description = given.describesEvents ? given : try given.setting("profile", to: given.profile().rawValue)
         let first = try description.seed()
         let begin = ContinuousClock.now

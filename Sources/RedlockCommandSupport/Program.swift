@@ -12,21 +12,21 @@ package struct Program: Sendable {
     package let version: String
     /// The program's own subcommands. Help, completion and version are added to them.
     package let subcommands: [Subcommand]
-    /// The names of the subcommands that the overview lists apart, because only the program's developers need them.
-    private let maintenance: [String]
+    /// The subcommands for the program's developers. The overview, the manual and the completions leave them out.
+    private let unlisted: [Subcommand]
     /// The notes at the end of the help.
     package let notes: String
 
     package init(
         _ name: String, summary: String, version: String, notes: String = "", subcommands: [Subcommand],
-        forMaintainers: [Subcommand] = []
+        unlisted: [Subcommand] = []
     ) {
         self.name = name
         self.summary = summary
         self.version = version
         self.notes = notes
-        self.subcommands = subcommands + forMaintainers
-        maintenance = forMaintainers.map(\.name)
+        self.subcommands = subcommands
+        self.unlisted = unlisted
     }
 
     /// Runs the subcommand that the words after the program's name request, and returns its exit code.
@@ -115,7 +115,7 @@ package struct Program: Sendable {
     }
 
     func subcommand(_ name: String) throws(UsageError) -> Subcommand {
-        guard let subcommand = (all + [manualSubcommand]).first(where: { $0.name == name }) else {
+        guard let subcommand = (all + unlisted + [manualSubcommand]).first(where: { $0.name == name }) else {
             if let parent = subcommands.first(where: { $0.order == .optionsFirst && $0.choices.contains(name) }) {
                 throw UsageError("write `\(self.name) \(parent.name) \(name)`")
             }
@@ -128,14 +128,13 @@ package struct Program: Sendable {
 
     var overview: String {
         let rows = all.map { (left: $0.name, right: $0.summary) }
-        let apart = rows.filter { maintenance.contains($0.left) }
         return """
             \(name) - \(summary)
 
             usage: \(name) SUBCOMMAND [options] [...]
 
-            \(Page.table(rows.filter { !maintenance.contains($0.left) }))
-            \(apart.isEmpty ? "" : "\nFor maintainers:\n" + Page.table(apart) + "\n")
+            \(Page.table(rows))
+
             `\(name) help SUBCOMMAND` shows the details.
             """ + (notes.isEmpty ? "" : "\n" + notes)
     }

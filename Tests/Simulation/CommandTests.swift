@@ -119,4 +119,11 @@ struct CommandTests {
         try simulator.folder.write(script + "expect grants 2", to: "unmet")
         #expect(try await simulator("run two-holders unmet").status == .exited(1))
     }
+
+    @Test("shows the maintainers' subcommands only when asked by name", arguments: ["help", "completion bash"])
+    func unlisted(page: String) async throws {
+        let text = try await Simulator()(page).text
+        #expect(text.contains("experiment") && !text.contains("determinism"))
+        #expect(try await Simulator()("help determinism").status == .exited(0))
+    }
 }

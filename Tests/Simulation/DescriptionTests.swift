@@ -64,6 +64,11 @@ struct DescriptionTests {
         "invalid options and faults are refused with a hint at valid ones",
         arguments: [
             ("run --lock textbook --quarantine auto", "use --lock swift-redlock"),
+            ("run --quorum 4", "--quorum cannot be used: it needs --lock textbook"),
+            ("run --lock textbook --quorum 6", "only 5 nodes"), ("run --client ./a.py", "--client; use `live`"),
+            ("sweep --lock textbook", "--lock textbook needs a workload"),
+            ("experiment --vary nodes=3,99", "--vary nodes is '99'"),
+            ("experiment --at '1s kill node 1' --vary kill.for=x", "--vary kill.for, in"),
             ("run --locks 10001 --rate 1", "to 10000"),
             ("experiment --at '1s kill node 1' --vary for=1s --vary kill.for=2s", "with different names"),
             ("run --profile chaos --latency 150ms --node-timeout 10ms", "needs its own value"),

@@ -12,7 +12,7 @@ package struct FaultSyntax: Sendable {
     package let example: String
     let help: String
 
-    package static let all = everyday + rare
+    package static let all = everyday + rare + forThisLibrary
 
     static let everyday = [
         FaultSyntax(
@@ -111,12 +111,34 @@ package struct FaultSyntax: Sendable {
             verb: "delete", kinds: ["node": .delete], parameters: ["lock": "1"], stores: [.redis],
             example: "delete node 1 lock 1", help: "The key of one lock vanishes from a node."),
         FaultSyntax(
+            verb: "flush-scripts", kinds: ["node": .flushScripts], parameters: [:], stores: [.redis],
+            example: "flush-scripts node 1", help: "SCRIPT FLUSH empties a node's script cache."),
+        FaultSyntax(
+            verb: "suspend", kinds: ["client": .suspend], parameters: ["for": "forever"],
+            example: "suspend client 1 for 40s", help: "A client's machine sleeps. Its clocks keep running."),
+        FaultSyntax(
+            verb: "freeze", kinds: ["client": .freeze], parameters: ["for": "forever", "lag": "0s"],
+            example: "freeze client 1 for 40s lag 1s",
+            help:
+                "A client's virtual machine stops with its clocks. Its wall clock is corrected `lag` after it resumes."),
+        FaultSyntax(
+            verb: "shutdown", kinds: ["client": .shutdown], parameters: ["for": "forever"],
+            example: "shutdown client 1 for 5s", help: "A client shuts down gracefully, and starts again after `for`."),
+        FaultSyntax(
+            verb: "reset", kinds: ["node": .reset, "client": .reset],
+            parameters: ["node": "all", "client": "all"], example: "reset client 1 from node 2",
+            help: "Connections are reset. Commands in flight may still arrive."),
+        FaultSyntax(
+            verb: "block-dials", kinds: ["node": .blockDials, "client": .blockDials], parameters: linkParameters,
+            example: "block-dials client 1 for 10s", help: "New connections get no answer, and open ones keep working."
+        ),
+    ]
+
+    private static let forThisLibrary = [
+        FaultSyntax(
             verb: "persist", kinds: ["node": .persist], parameters: ["with": "", "for": "forever"],
             stores: [.redis], example: "persist node 1 with none for 1m",
             help: "An operator changes the --persistence of a node."),
-        FaultSyntax(
-            verb: "flush-scripts", kinds: ["node": .flushScripts], parameters: [:], stores: [.redis],
-            example: "flush-scripts node 1", help: "SCRIPT FLUSH empties a node's script cache."),
         FaultSyntax(
             verb: "hide-info", kinds: ["node": .hideInfo], parameters: ["for": "forever"], stores: [.redis],
             example: "hide-info node 1", help: "A node refuses INFO."),
@@ -137,71 +159,64 @@ package struct FaultSyntax: Sendable {
             example: "forget-counters node 1 age 1s",
             help: "`redlock admin forget-counters` deletes older fencing counters."),
         FaultSyntax(
-            verb: "suspend", kinds: ["client": .suspend], parameters: ["for": "forever"],
-            example: "suspend client 1 for 40s", help: "A client's machine sleeps. Its clocks keep running."),
-        FaultSyntax(
-            verb: "freeze", kinds: ["client": .freeze], parameters: ["for": "forever", "lag": "0s"],
-            example: "freeze client 1 for 40s lag 1s",
-            help:
-                "A client's virtual machine stops with its clocks. Its wall clock is corrected `lag` after it resumes."),
-        FaultSyntax(
-            verb: "shutdown", kinds: ["client": .shutdown], parameters: ["for": "forever"],
-            example: "shutdown client 1 for 5s", help: "A client shuts down gracefully, and starts again after `for`."),
-        FaultSyntax(
             verb: "break", kinds: ["client": .breakLock], parameters: ["lock": "1", "for": "10ms"],
             example: "break client 2 lock 1",
             help: "`redlock break` runs on this client's machine: it reads the holder, and deletes its key after `for`."
-        ),
-        FaultSyntax(
-            verb: "reset", kinds: ["node": .reset, "client": .reset],
-            parameters: ["node": "all", "client": "all"], example: "reset client 1 from node 2",
-            help: "Connections are reset. Commands in flight may still arrive."),
-        FaultSyntax(
-            verb: "block-dials", kinds: ["node": .blockDials, "client": .blockDials], parameters: linkParameters,
-            example: "block-dials client 1 for 10s", help: "New connections get no answer, and open ones keep working."
         ),
     ]
 
     private static let linkParameters = ["node": "all", "client": "all", "for": "forever"]
     private static let linkParametersWithAmount = ["node": "all", "client": "all", "by": "", "for": "forever"]
 
-    /// The text of `redlock-sim help faults`.
-    package static var manual: String {
-        let entries = all.map { syntax in
+    private static func entries(_ faults: [FaultSyntax]) -> String {
+        let entries = faults.map { syntax in
             let defaults = ["for", "lag"].compactMap { key in syntax.parameters[key].map { "(\(key) \($0))" } }
             let lines = Page.wrapped(([syntax.help] + defaults).joined(separator: " "), columns: Page.columns - 6)
             return (["  " + syntax.example] + lines).joined(separator: "\n      ")
         }
-        return """
-            When:
-                --at '10s FAULT'         once
-                --at '10s..15s FAULT'    once, at a random time in this range
-                --every '30s FAULT'      at random times, 30 s apart on average (Poisson)
+        return entries.joined(separator: "\n")
+    }
 
-            How long:
-                for 5s   for forever     a fixed time
-                for 100ms..12s           a random time in this range, drawn for each fault
+    /// The text of `redlock-sim help faults`.
+    package static var manual: String {
+        """
+        Give a fault its time, as in --at '10s kill node 2 for 5s'.
 
-            Which nodes, zones or clients, counting from 1:
-                2   1,3   1-3   all      these, at the same time
-                any                      one, chosen at random each time
-                each                     all, each at its own random times
-                holder                   the current lock holder, if any, as in
-                                         `pause holder for 40s`
+        Common faults of real deployments, with their defaults in parentheses:
+        \(entries(everyday))
 
-            `zone` can replace `node` in any fault, as in `power-off zone any for 1m`. There
-            are three zones: nodes 1, 4, 7... are in zone 1, nodes 2, 5, 8... in zone 2, and
-            the others in zone 3. Clients are in no zone.
+        Less common faults:
+        \(entries(rare))
 
-            Faults may overlap: a node or a client is down until its last fault has ended.
-            A node that is down forever returns with its next restart or failover.
+        When:
+            --at '10s FAULT'         once
+            --at '10s..15s FAULT'    once, at a random time in this range
+            --every '30s FAULT'      at random times, 30 s apart on average (Poisson)
 
-            The faults, with their defaults in parentheses:
-            \(entries.joined(separator: "\n"))
+        How long:
+            for 5s   for forever     a fixed time
+            for 100ms..12s           a random time in this range, drawn for each fault
 
-            \(StepDescription.manual)
+        Which nodes, zones or clients, counting from 1:
+            2   1,3   1-3   all      these, at the same time
+            any                      one, chosen at random each time
+            each                     all, each at its own random times
+            holder                   the current lock holder, if any, as in
+                                     `pause holder for 40s`
 
-            \(Expectation.manual)
-            """
+        `zone` can replace `node` in any fault, as in `power-off zone any for 1m`. There
+        are three zones: nodes 1, 4, 7... are in zone 1, nodes 2, 5, 8... in zone 2, and
+        the others in zone 3. Clients are in no zone.
+
+        Faults may overlap: a node or a client is down until its last fault has ended.
+        A node that is down forever returns with its next restart or failover.
+
+        \(StepDescription.manual)
+
+        \(Expectation.manual)
+
+        Faults that only test this library's own protections and commands:
+        \(entries(forThisLibrary))
+        """
     }
 }

@@ -176,7 +176,7 @@ extension RunDescription {
             options.clientSettings = []
         }
         guard options.stores.count <= options.nodes else {
-            throw UsageError("--store names \(options.stores.count) nodes, but --nodes is \(options.nodes)")
+            throw UsageError("--store names \(options.stores.count) nodes, but the run has only \(options.nodes)")
         }
         guard options.ttl >= options.shortestRequest else { throw UsageError("etcd needs a --ttl of at least 5s") }
         if options.lock == .textbook {
@@ -202,7 +202,7 @@ extension RunDescription {
     /// The profile that draws the workload, the faults and all settings that are not given.
     package func profile() throws -> Profile {
         guard faults.isEmpty, steps.isEmpty else {
-            throw UsageError("--at and --every cannot be used: --profile generates the faults")
+            throw UsageError("--profile generates the faults, so the run cannot have its own faults or steps")
         }
         try refuse(
             Load.options.map(\.name) + RunSetting.details.map(\.name), because: "--profile generates the workload")

@@ -70,12 +70,12 @@ package struct Experiment: Sendable {
             }
         }
         // Cells can be compared only if their runs are equally long.
-        let longest = try cells.map { try $0.description.duration() }.reduce(0, max)
+        let longest = try cells.map { cell in try cell.check(axes: axes) { try $0.duration() } }.reduce(0, max)
         self.cells = try cells.map { cell in
             var cell = cell
             cell.description.settings.merge(["duration": Format.argument(longest)]) { given, _ in given }
             try cell.description.refuse(["profile"], because: "use `redlock-sim sweep` for profiles")
-            _ = try cell.description.schedule()
+            _ = try cell.check(axes: axes) { try $0.schedule() }
             return cell
         }
         setup = try ["The first row:"] + Explanation.setup(of: self.cells[0].description.schedule()).map { "  " + $0 }
@@ -109,6 +109,20 @@ package struct Experiment: Sendable {
         let name = axes[index].name
         return cells.filter { $0.values[index] == value }.map(\.description).allSatisfy {
             $0.settings[name] != nil && (try? $0.schedule()) == (try? $0.setting(name, to: nil).schedule())
+        }
+    }
+}
+
+extension Experiment.Cell {
+    /// Passes the description to `body`. A refusal of a value from `--vary` names that option, and not the setting's own.
+    fileprivate func check<Value>(axes: [Experiment.Axis], _ body: (RunDescription) throws -> Value) throws -> Value {
+        do { return try body(description) } catch let error as UsageError {
+            let message = axes.reduce(error.description) { message, axis in
+                let key = axis.name.split(separator: ".").suffix(1).joined()
+                if message.hasPrefix("--\(axis.name) ") { return "--vary " + message.dropFirst(2) }
+                return message.contains("`\(key)`") ? "--vary \(axis.name), in \(message)" : message
+            }
+            throw UsageError(message)
         }
     }
 }
