@@ -55,11 +55,15 @@ package struct ConformanceCheck: Sendable {
                 rule: rule, finding: Finding(.notApplicable, "this rule needs at least \(rule.fewestNodes) nodes"))
         }
         var entry = Entry(rule: rule, finding: Finding(.inconclusive, "the check was interrupted"))
+        var suspicions: [Mistake] = []
         for _ in 0..<tries where entry.finding.result == .inconclusive && !isInterrupted() {
             let run = try LiveRun(setup(rule.script(NodeCount(count: nodes)), keyFormat: keyFormat)).run()
-            if !run.isInterrupted { entry = Entry(rule: rule, finding: try Self.judge(run, by: rule), run: run) }
+            guard !run.isInterrupted else { break }
+            entry = Entry(rule: rule, finding: try Self.judge(run, by: rule), run: run)
+            if let mistake = entry.finding.suspicion { suspicions.append(mistake) }
         }
-        return entry
+        guard suspicions.count == Self.tries, let mistake = suspicions.last else { return entry }
+        return Entry(rule: rule, finding: Finding(.failed, by: mistake), run: entry.run)
     }
 
     private func setup(_ script: String, keyFormat: KeyFormat) -> LiveRun.Setup {

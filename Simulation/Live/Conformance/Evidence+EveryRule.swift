@@ -6,16 +6,18 @@ extension Evidence {
     /// Nil if the run shows none of these mistakes.
     var findingInEveryRule: Finding? {
         if let mistake = preventableOverlap { return Finding(.failed, by: mistake) }
-        return renewalFailureOnHealthyNodes.map { stallBehindRenewalFailure ?? Finding(.failed, by: $0) }
+        return renewalFailureOnHealthyNodes.map(finding(forFailedRenewal:))
     }
 
     /// Node timeouts can be as short as 50 ms, so a stall of that length can make a correct library miss a renewal.
-    var stallBehindRenewalFailure: Finding? {
-        guard stall > 50 * Format.millisecond else { return nil }
-        return Finding(.inconclusive, "a renewal failed, but this machine stalled for \(Format.measured(stall))")
+    func finding(forFailedRenewal mistake: Mistake) -> Finding {
+        guard stall > 50 * Format.millisecond else { return Finding(.failed, by: mistake) }
+        var finding = Finding(.inconclusive, "a renewal failed, but this machine stalled for \(Format.measured(stall))")
+        finding.suspicion = mistake
+        return finding
     }
 
-    private var preventableOverlap: Mistake? {
+    var preventableOverlap: Mistake? {
         for (overlap, resource) in zip(measurements.overlaps, measurements.overlapResources) {
             let start = overlap.lowerBound
             let length = overlap.upperBound - start

@@ -23,7 +23,7 @@ extension Rule {
                     at 2s client 3 acquires lock 3 wait \(ttl)s
                     """
             },
-            judge: { run in try missingGrant(in: run) ?? lostLease(in: run) })
+            judge: { run in try missingGrant(in: run) ?? run.preventableOverlap ?? lostLease(in: run) })
     }
 
     private static func missingGrant(in run: Evidence) throws -> Mistake? {
@@ -40,7 +40,8 @@ extension Rule {
     private static func lostLease(in run: Evidence) throws -> Mistake? {
         let holder = try run.grant(to: 2, lock: 3, by: 0.9)
         guard run.hasFailedRenewal(holder), holder.heldUntil < run.end else { return nil }
-        if let stall = run.stallBehindRenewalFailure { throw stall }
-        return Mistake("client 2 lost its lock although a majority was healthy", lock: 3, at: holder.heldUntil)
+        throw run.finding(
+            forFailedRenewal: Mistake(
+                "client 2 lost its lock although a majority was healthy", lock: 3, at: holder.heldUntil))
     }
 }

@@ -14,7 +14,7 @@ package struct Rule: Sendable {
     var fewestNodes = 1
     /// The run, in the run language.
     let script: @Sendable (NodeCount) -> String
-    /// Returns what the library has done wrong; nil if nothing. It throws a ``Finding`` if it cannot tell.
+    /// Returns what the library has done wrong; nil if nothing. It throws a ``Finding`` if the result depends on more than that.
     let judge: @Sendable (Evidence) throws -> Mistake?
 
     package static let all = required + beyondRedlock
@@ -66,6 +66,8 @@ package struct Finding: Error {
     package let reason: String?
     var place: Place?
     var requirement: String?
+    /// A mistake that a stall may have caused. It counts if every try of the rule shows it.
+    var suspicion: Mistake?
 
     init(_ result: Result, _ reason: String? = nil) {
         self.result = result
