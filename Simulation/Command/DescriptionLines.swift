@@ -62,7 +62,9 @@ struct DescriptionLines {
     func read<Value>(_ body: (RunDescription) throws -> Value) throws -> Value {
         do { return try body(description()) } catch let error as UsageError {
             guard let file, !causes(error, linesOfFile: 0) else { throw error }
-            throw UsageError("\(file)\(lineNumber(of: error).map { ":\($0)" } ?? ""): \(error)")
+            // An option can invalidate a line that is right in the file by itself.
+            let options = given.isEmpty ? "" : "with \(given.map { "--" + $0.name }.joined(separator: ", ")): "
+            throw UsageError("\(options)\(file)\(lineNumber(of: error).map { ":\($0)" } ?? ""): \(error)")
         }
     }
 

@@ -69,6 +69,7 @@ struct DescriptionTests {
             ("sweep --lock textbook", "--lock textbook needs a workload"),
             ("experiment --vary nodes=3,99", "--vary nodes is '99'"),
             ("experiment --at '1s kill node 1' --vary kill.for=x", "--vary kill.for, in"),
+            ("run kleppmann-clock-jump --nodes 1", "with --nodes: kleppmann-clock-jump:"),
             ("run --locks 10001 --rate 1", "to 10000"),
             ("experiment --at '1s kill node 1' --vary for=1s --vary kill.for=2s", "with different names"),
             ("run --profile chaos --latency 150ms --node-timeout 10ms", "needs its own value"),
@@ -244,6 +245,7 @@ struct DescriptionTests {
         #expect(
             spans.map { "\($0.lane) \($0.kind) \($0.from / Format.second)-\($0.to / Format.second)" } == [
                 "node 1 key 0-10", "node 1 key 30-60", "client 1 lease 0-60", "node 1 quarantine 30-66",
+                "resource data 0-62",
             ])
     }
 

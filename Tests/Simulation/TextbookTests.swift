@@ -13,7 +13,7 @@ struct TextbookTests {
         ])
     func quorum(fault: String, column: String, runs: [String]) async throws {
         let columns = try await Simulator().experiment(
-            "--lock textbook --vary quorum=3,4 --ttl 3s --at '1.1s \(fault)' --duration 5s --seeds 1")
+            "--lock textbook --vary quorum=3,4 --ttl 3s --at '1.5s \(fault)' --duration 5s --seeds 1")
         #expect(columns[column] == runs)
     }
 
@@ -31,6 +31,10 @@ struct TextbookTests {
             ("--nodes 1 --at '1s restart node 1 without data' --duration 5s", "node 1 lost the key of client 1"),
             ("--nodes 1 --at '1s skew node 1 by 1m' --duration 5s", "node 1 expired the key of client 1"),
             ("--nodes 2 --quorum 1 --at '0s partition client 1 from node 2' --duration 5s", "two quorums of 1"),
+            (
+                "--nodes 3 --ttl 3s --at '1s flush node 1' --at '5.5s flush node 2' --duration 7s",
+                "node 1 had already lost"
+            ),
             ("kleppmann-pause", "client 1 was paused"),
         ])
     func cause(run: String, cause: String) async throws {

@@ -84,7 +84,20 @@ extension RunState {
                 ? (.onePrimary, grant.key.node, "had an old primary that granted to \(client: grant.key.competitor)")
                 : breach(behind: grant.key)
         }
-        return Excuse(breaches, for: earlier)
+        guard options.lock == .textbook, !breaches.isEmpty else { return Excuse(breaches, for: earlier) }
+        return Excuse(breaches + earlierLosses(of: earlier, except: breaches.map(\.node)), for: earlier)
+    }
+
+    /// The textbook lock never restores a key, so old losses add up until one more fault frees a quorum.
+    private func earlierLosses(of lease: ObservedLease, except known: [Int]) -> [Breach] {
+        nodes.indices.filter { !known.contains($0) && !hasKey(of: lease.attempt, on: $0, at: now) }.map { node in
+            guard let loss = promises[lease.attempt, on: node].loss else {
+                return (.memory, node, "had no key of \(lease.holder)")
+            }
+            return (
+                .memory, node, "had already lost the key of \(lease.holder)\(fault(behindLossOn: node, at: loss.at))"
+            )
+        }
     }
 
     /// A live run shows no votes, and its readings of the keys may be a moment old. So any node may have voted for both leases, unless

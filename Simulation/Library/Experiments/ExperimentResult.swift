@@ -87,7 +87,7 @@ package struct ExperimentResult: Sendable {
             ),
             (hasBug, " Some runs broke the guarantee although its assumptions held: that is a bug."),
             (
-                !hasBug && (any(.overlap) || any(.staleWrite)),
+                !hasBug && experiment.base.settings["lock"] != "textbook" && (any(.overlap) || any(.staleWrite)),
                 " No second holder or stale write was a bug in this library."
             ),
         ]

@@ -91,14 +91,14 @@ package struct RunReport: Sendable {
     var incidents: [String] {
         let loss = outcome.firstLoss.map { ($0.at, "\(client: $0.client) lost its lock: \($0.text)") }
         let events = [loss, outcome.headline.map { ($0.at, $0.message) }].compactMap { $0 }.sorted { $0.0 < $1.0 }
-        let causes = [cause].compactMap { $0 }.map { "Cause: \($0)." }
+        let causes = [smallQuorum, outcome.headline?.excuse?.evidence].compactMap { $0 }.map { "Cause: \($0)." }
         return events.map { "At \(Format.seconds($0)), \($1)." } + causes + skippedSteps
     }
 
-    private var cause: String? {
-        guard let violation = outcome.headline else { return nil }
-        if let excuse = violation.excuse { return excuse.evidence }
-        guard let quorum = schedule.options.textbook.quorum, quorum < schedule.options.quorum else { return nil }
+    private var smallQuorum: String? {
+        guard !measured.overlaps.isEmpty, let quorum = schedule.options.textbook.quorum,
+            quorum < schedule.options.quorum
+        else { return nil }
         return "two quorums of \(quorum) out of \(schedule.options.nodes) nodes need not share a node"
     }
 
@@ -116,7 +116,7 @@ package struct RunReport: Sendable {
         guard schedule.options.lock == .library else {
             return outcome.verdict == .held
                 ? "Safe in this run: no second holder, and no stale write."
-                : "Not safe in this run. See this lock's documentation for what it guarantees."
+                : "Not safe in this run: there was a second holder or a stale write."
         }
         guard let violation = outcome.headline else {
             return "Within the guarantee: the lock never had a second holder."
