@@ -283,7 +283,8 @@ struct ShutdownTests {
                 }
             }
             #expect(script.unanswered(0).map(\.isRelease) == [true] && !script.isClosed)
-            if answers { script.reply(0, .released) } else { script.advance(by: script.policy.quorumWait) }
+            // The SET on the first connection may still arrive, so an answered release is repeated three times.
+            if answers { script.run(for: .seconds(7)) } else { script.advance(by: script.policy.quorumWait) }
             #expect(script.isClosed)
         }
     }
