@@ -19,7 +19,7 @@ struct Confirmation: Sendable {
     private var evidenceAt: Instant?
     /// The latest instant at which the server is known to have been the primary, by a dial or by evidence.
     private(set) var confirmedAt = Instant.distantPast
-    var replicas = ReplicaWatch()
+    private(set) var replicas = ReplicaWatch()
 
     var hasEvidence: Bool { evidenceAt != nil }
 

@@ -23,7 +23,7 @@ struct NodeTrust: Sendable {
 
     init(node: Int) { self.node = node }
 
-    /// Whether the present server was seen with a replica.
+    /// Whether the node has listed a replica that was not given up since.
     var hasReplicas: Bool { confirmation.replicas.expected > 0 }
 
     func needsConfirmation(_ policy: Policy) -> Bool { policy.needingConfirmation.contains(node) }
@@ -107,9 +107,6 @@ struct NodeTrust: Sendable {
         let record = memory.observe(
             facts, isHandshake: isHandshake, askedAt: askedAt, lastContact: confirmation.reachedAt, at: batch.context)
         if memory.loss != before.loss { beginQuarantine(after: before, into: &batch) }
-        if let now = facts.incarnation, let earlier = before.seen?.incarnation, now != earlier {
-            confirmation.replicas = ReplicaWatch()
-        }
         confirmation.observe(facts, askedAt: askedAt)
         if let policy = facts.evictionPolicy {
             warn(.eviction, report: .evicts(node: node, policy: policy), into: &batch)

@@ -1,14 +1,14 @@
 /// Whether a replica of the server may have been promoted, or may be about to be.
 ///
 /// A replica stops following its primary before it takes over. But replicas also stop for good, and a client that suspected a failover
-/// from then on would depend on new connections forever. The rule: *suspect a failover while a replica that this server has listed lags or
-/// is gone. Stop when it follows again, or when a dial still reaches this server two minutes later.* By then, a failover would have moved
-/// the address.
+/// from then on would depend on new connections forever. The rule: *suspect a failover while a replica that the node has listed lags or
+/// is gone. Stop when it follows again, or when a dial still reaches the server two minutes later.* By then, a failover would have moved
+/// the address. The count outlives a restart of the server, because a replica may have been promoted meanwhile.
 ///
 /// For example, the only replica is shut down at 10 s. The dial at 130 s reaches the same server, which ends the suspicion. If dials fail
 /// from 20 s on, the client may be cut off with an old primary, and the suspicion lasts.
 struct ReplicaWatch: Sendable {
-    /// The replicas that the server has listed, apart from those that were given up.
+    /// The replicas that the node has listed, apart from those that were given up.
     private(set) var expected = 0
     private var missing = 0
     /// When the number of missing replicas last rose.
