@@ -78,7 +78,8 @@ final class Descendants {
     var remains: Supervisor.Remains {
         guard !command.hasGroup else { return .work }
         let members = members()
-        guard !members.isEmpty else { return .nothing }
+        // A process that is lost from sight still shows by the pipe.
+        guard !members.isEmpty else { return pipe?.isAtEnd == false ? .work : .nothing }
         // A daemon has closed the pipe and left the session, as gpg-agent and ssh's control master do.
         let session = Member("self")?.session
         return pipe?.isAtEnd == true && members.allSatisfy { $0.session != session } ? .daemons : .work

@@ -38,6 +38,19 @@ struct DescendantTests {
         #expect(!cluster.hasKey("r"))
     }
 
+    @Test("Where prctl is forbidden, the lock is held until an orphan outside the process group has ended")
+    func hiddenOrphan() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let sandbox = try await preloading(Programs.shim("sandbox")).joined(separator: " ")
+        let program = try cluster.start(
+            "exec \(sandbox) $RUN -v r -- bash -c 'set -m; sleep 600 >/dev/null 2>&1 & echo worker $!'")
+        let worker = try await worker(of: program)
+        await program.skip(to: "command ended")
+        #expect(await program.readLine()?.contains("waiting") == true && cluster.hasKey("r"))
+        kill(worker, SIGKILL)
+        await program.expect(exit: 0)
+    }
+
     @Test("With --release-at-exit a daemon runs on without the lock")
     func daemon() async throws {
         let cluster = try await startCluster(nodes: 1)
