@@ -63,6 +63,19 @@ struct HostileTopologyTests {
         try await cluster.expect("! \(doctor) | grep noFencing && \(job) r -- true")
     }
 
+    @Test("Behind one endpoint that shards its keys, the error and the doctor name a prefix that cures fenced locks")
+    func shardedEndpoint() async throws {
+        // Without INFO, a member of a cluster looks like a single server.
+        let cluster = try await startCluster(
+            nodes: 1, options: ["--cluster-enabled", "yes", "--rename-command", "INFO", ""], isInitialized: false)
+        cluster.onAll("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+        let (job, cure) = ("$RUN --quarantine off", "--key-prefix '{app}:'")
+        try await cluster.expect("\(job) --wait 1m r -- true")
+        try await cluster.expect("\(job) -n --fencing r -- true", exits: 69, saying: "'{app}:'")
+        try await cluster.expect("$R doctor --time-limit 60s --json | grep noFencing", saying: cure)
+        try await cluster.expect("\(job) \(cure) --fencing r -- true")
+    }
+
     @Test("Every script touches only the keys that it declares")
     func declaredKeys() async throws {
         let server = try await startCluster(nodes: 1)
