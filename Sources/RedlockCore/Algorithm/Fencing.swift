@@ -30,7 +30,7 @@ struct Fencing: Sendable {
         self.token = token
     }
 
-    var mayRaise: Bool { raises < Limits.fencingRaises && max(highestCounter, token) < Limits.highestFencingToken }
+    var mayRaise: Bool { raises < Limits.fencingRaises && token < Limits.highestFencingToken }
 
     mutating func record(_ vote: Vote, from node: Int, correcting tally: inout Tally, policy: Policy) {
         switch vote {
@@ -78,7 +78,6 @@ extension Fencing {
     /// Returns whether the counter is plausible. If not, other nodes can still confirm it.
     mutating func recordCounter(_ counter: Int64, from node: Int, policy: Policy) -> Bool {
         guard Limits.isNearClocksEnd(counter) else { return true }
-        hugeCounters.removeAll { $0.node == node }
         hugeCounters.append((node, counter))
         return isPlausible(counter, policy: policy)
     }

@@ -192,7 +192,7 @@ extension LockMachine {
     }
 
     /// Whether a renewal has begun, and waits for ``takeRenewalToSend(at:)``.
-    var hasUnsentRenewal: Bool { isHeld && lease.renewal?.unsent.isEmpty == false }
+    var hasUnsentRenewal: Bool { lease.renewal?.unsent.isEmpty == false }
 
     /// Returns the renewal to send now, and to which nodes; nil if the lease has lapsed meanwhile, which its timer reports.
     mutating func takeRenewalToSend(at now: Instant) -> (renewal: Renewal, nodes: NodeSet)? {
@@ -215,7 +215,7 @@ extension LockMachine {
     }
 
     private mutating func decideRenewal(at context: inout Context) -> RenewalAction {
-        guard isHeld, let renewal = lease.renewal else { return .wait }
+        guard let renewal = lease.renewal else { return .wait }
         // After a gain of the clock, the holder must learn soon whether its lease is still valid.
         guard let outcome = renewal.outcome(context.policy.quorum, waitsForLateNodes: lease.clockGain == nil) else {
             lease.planRetryOfFailedNodes(at: context.now)
@@ -260,7 +260,7 @@ extension LockMachine {
     /// Plans one more renewal, even for a lease that is not renewed regularly.
     mutating func planExtraRenewal(at instant: Instant) { lease.extraRenewal = instant }
 
-    /// Drops the renewals of a lease that has ended. Returns the callers that wait for them.
+    /// Drops the renewals, and returns the callers that wait for them. Call it whenever the lease is lost, released or detached.
     mutating func cancelRenewals() -> [ExtensionID] { lease.cancelRenewals() }
 
     /// Counts time that this machine's clock may have missed; see ``ClockGain``.

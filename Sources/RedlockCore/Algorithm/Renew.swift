@@ -158,8 +158,8 @@ struct Hold: Sendable {
     mutating func markRenewalSent(at now: Instant) -> NodeSet {
         guard var renewal = renewal.take() else { return NodeSet() }
         defer { self.renewal = renewal }
-        // If nothing was sent before, a regular renewal may count from now. The TTL of any other was meant from its start.
-        if !renewal.wasSent, autoRenew, renewal.ttl == ttl, renewal.callers.isEmpty { renewal.start = now }
+        // If nothing was sent before, an automatic renewal may count from now. The TTL of any other was meant from its start.
+        if !renewal.wasSent, autoRenew, renewal.callers.isEmpty { renewal.start = now }
         renewal.wasSent = true
         return exchange(&renewal.unsent, with: NodeSet())
     }

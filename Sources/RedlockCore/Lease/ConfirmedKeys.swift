@@ -24,7 +24,7 @@ struct ConfirmedKeys: Sendable {
     private(set) var latest = Keys()
     private(set) var round: UInt32 = 0
     private(set) var tally = Tally(nodes: 0)
-    /// The keys of earlier rounds, on nodes that have not answered a later one. Each node is in at most one of them.
+    /// The keys of earlier rounds. Each node is in at most one of them, which counts unless the node is in `latest` too.
     private var earlier: [Keys] = []
 
     /// No lease.
@@ -52,7 +52,6 @@ struct ConfirmedKeys: Sendable {
     mutating func update(_ node: Int, by vote: Vote, round: UInt32) {
         if vote.isOurs, round == self.round {
             latest.nodes.insert(node)
-            forgetEarlierKeys(on: NodeSet(node))
         } else if vote.lacksKey {
             latest.nodes.remove(node)
             forgetEarlierKeys(on: NodeSet(node))
@@ -63,15 +62,14 @@ struct ConfirmedKeys: Sendable {
     /// that round stay, because only they have such keys.
     mutating func confirm(by renewal: Renewal) {
         guard renewal.start + renewal.ttl >= latest.expiry else { return }
+        forgetEarlierKeys(on: latest.nodes)
         earlier.append(latest)
-        forgetEarlierKeys(on: renewal.tally.locked.union(renewal.tally.refused))
         latest = Keys(start: renewal.start, ttl: renewal.ttl, nodes: renewal.tally.granted)
         round = renewal.round
         tally = renewal.tally
     }
 
     private mutating func forgetEarlierKeys(on nodes: NodeSet) {
-        guard !earlier.isEmpty else { return }
         for index in earlier.indices { earlier[index].nodes = earlier[index].nodes.subtracting(nodes) }
         earlier.removeAll { $0.nodes.isEmpty }
     }

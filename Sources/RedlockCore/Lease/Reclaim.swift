@@ -25,7 +25,7 @@ struct Reclaim {
 
     /// Nil unless the node has lost data since it last confirmed the lease's key.
     init?(on node: Int, for lock: borrowing LockSession, effects: borrowing Effects) {
-        guard lock.machine.isHeld, let key = lock.keys.key(on: node), effects.nodes.hasLostData(node, since: key.start)
+        guard let key = lock.keys.key(on: node), effects.nodes.hasLostData(node, since: key.start)
         else { return nil }
         // If this machine's clock has stood still, only keys that are there can show that the lease has not lapsed.
         let isCertain = lock.machine.isValid(at: effects.now) && lock.machine.lease.clockGain == nil
