@@ -2,14 +2,11 @@
 // ``NodeMemory``), and whether a new connection reaches the same server (``Confirmation``).
 //
 // The rule: *a check that is due goes out before the next vote, so its answer is known first. Without votes, the timer sends the checks,
-// but only while something depends on the server.*
+// but only while something depends on the server.* A stalled node gets no sample and no probe, which would only add to its load.
 //
 // Everything here needs the state `connected`, so a method that disconnects must return at once.
 
 extension Node {
-    /// Checks and repeated releases would only add to the load of a node that is behind.
-    var hasRoomForUpkeep: Bool { !inFlight.isStalled && waitingCount < Limits.commandsPerNode }
-
     private func isWatched(isHolding: Bool) -> Bool {
         isHolding || inFlight.isStalled || !queued.isEmpty || outbox.unreplicatedUntil != nil
     }
@@ -74,7 +71,7 @@ extension Node {
 
 extension Node {
     private func sampleDeadline(_ policy: Policy) -> Instant {
-        policy.watchesClocks && hasRoomForUpkeep ? trust.clock.due : .distantFuture
+        policy.watchesClocks && !inFlight.isStalled ? trust.clock.due : .distantFuture
     }
 
     /// The order in wait queues needs the clock even if it is not watched.
@@ -92,7 +89,7 @@ extension Node {
 
 extension Node {
     private func probeDeadline(_ policy: Policy, maximumAge: Nanoseconds = .forever) -> Instant {
-        policy.quarantines && hasRoomForUpkeep
+        policy.quarantines && !inFlight.isStalled
             ? connection.probedAt + min(policy.probeInterval, maximumAge) : .distantFuture
     }
 

@@ -6,11 +6,9 @@ extension Node {
         case send
         /// It is sent when the connection is ready and confirmed.
         case queued
-        /// It is sent when the stall has ended, and is late until then.
-        case queuedBehindStall
         /// A release that gets no vote: it waits in the ``Outbox``, or is needless.
         case notAsked
-        /// It was not sent, and will not be.
+        /// It was not sent. Only a command that has `timedOut` behind a stall is sent later, when the stall has ended.
         case failed(Vote.Failure)
     }
 
@@ -33,7 +31,7 @@ extension Node {
 
     /// Decides whether a command of a broadcast is sent, queued or refused.
     ///
-    /// A repair is never queued, so it delays nothing else, and a lease that ends meanwhile has nothing to take back.
+    /// A connected node never queues a repair, so that it delays nothing else, and a lease that ends meanwhile has nothing to take back.
     mutating func submit(_ pending: PendingCommand, into batch: inout Batch) -> Submission {
         let content = pending.content
         guard !content.command.isRelease else { return submitRelease(pending, into: &batch) }
@@ -45,7 +43,7 @@ extension Node {
         let isConfirmed = trust.isConfirmed(at: batch.now, policy: batch.policy)
         switch availability(at: batch.context).status {
         case .down: return .failed(unreachable)
-        case .starting: return isRepair ? .failed(unreachable) : enqueue(pending)
+        case .starting: return enqueue(pending)
         case .stalled, .silent:
             // An acquire would use up the time of its attempt in the queue.
             if content.command.isAcquire || content.isOptionalRepair { return .failed(.stalled) }
@@ -53,7 +51,7 @@ extension Node {
             guard isRepair else {
                 queued.append(pending)
                 _ = queued.markLate()
-                return .queuedBehindStall
+                return .failed(.timedOut)
             }
         case .ready, .alias:
             if let failure = trust.reasonNotToCount(content, sentAt: batch.now, at: batch.context) {
@@ -191,7 +189,8 @@ extension Node {
         for write in writes { send(write, into: &batch) }
     }
 
-    var retryDeadline: Instant { hasRoomForUpkeep ? outbox.nextRetry : .distantFuture }
+    /// Repeated releases would only add to the load of a stalled node.
+    var retryDeadline: Instant { inFlight.isStalled ? .distantFuture : outbox.nextRetry }
 
     /// Whether the node is about to get a write that a shutdown should wait for, if it can wait until `end`.
     func isDelivering(by end: Instant, at context: borrowing Context) -> Bool {

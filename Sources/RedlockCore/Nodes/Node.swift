@@ -6,7 +6,7 @@
 ///                 │ fails or is late                    │    ▼ or no longer the primary
 ///                 └──────────────────────────────────▶ disconnected
 ///
-/// A shutdown leads from every state to `closed`. Only this file changes the state. ``availability(for:at:)`` says what a state means
+/// A shutdown ends the connection and the dials, and no input follows it. Only this file changes the state. ``availability(for:at:)`` says what a state means
 /// for requests, the backlog and `health`. The ``Dialer`` is beside the state, because a connected node is dialled too.
 ///
 /// The two files beside this one work within a state: Node+Commands.swift sends commands and takes their answers, and Node+Checks.swift
@@ -18,7 +18,6 @@ struct Node: Sendable {
         case starting(until: Instant)
         case connected(OpenConnection)
         case disconnected(Downtime)
-        case closed
     }
 
     /// The time from the end of a connection, or from the failure of the first dial, until the next connection.
@@ -121,7 +120,7 @@ extension Node {
                 trustedFrom: trustedFrom)
         }
         switch link {
-        case .idle, .closed:
+        case .idle:
             return result(.down, expectedBy: .distantFuture)
         case .starting(let end):
             return result(.starting, expectedBy: end)
@@ -269,7 +268,7 @@ extension Node {
         fail(unanswered + queued.removeAll(), with: .connectionLost(reason), into: &batch)
     }
 
-    /// any state → closed. Unanswered commands fail.
+    /// Ends the connection and the dials for good. Unanswered commands fail.
     mutating func close(_ batch: inout Batch) {
         // If the server lacks their script, nobody will be there to send them again.
         for pending in inFlight.commands
@@ -280,7 +279,6 @@ extension Node {
         dialer.endAll(&batch)
         fail(queued.removeAll(), with: .unreachable("shut down"), into: &batch)
         outbox = Outbox()
-        link = .closed
     }
 }
 
@@ -294,7 +292,7 @@ extension Node {
         let ofDials = min(dialer.lateAt ?? .distantFuture, dialer.expiry(policy))
         let inAnyState = min(ofDials, min(trust.deadline, outbox.unreplicatedUntil ?? .distantFuture))
         switch link {
-        case .idle, .closed: return .distantFuture
+        case .idle: return .distantFuture
         case .starting, .disconnected: return min(inAnyState, dialer.lateAt ?? dialer.retryAt)
         case .connected:
             let timeout = min(nextTimeout(policy), inFlight.silenceDeadline(policy))

@@ -72,15 +72,11 @@ struct Nodes: Sendable {
         let pending = PendingCommand(.init(command, purpose: purpose, for: workload), broadcast: id, at: batch.context)
         var sent = NodeSet()
         var queued = NodeSet()
-        var late = NodeSet()
         var failed: [NodeFailure] = []
         for node in targets {
             switch nodes[node].submit(pending, into: &batch) {
             case .send: sent.insert(node)
             case .queued: queued.insert(node)
-            case .queuedBehindStall:
-                late.insert(node)
-                failed.append((node, .timedOut))
             case .notAsked: break
             case .failed(let failure): failed.append((node, failure))
             }
@@ -90,7 +86,7 @@ struct Nodes: Sendable {
             commands &+= awaited.count
             batch.directives.append(.broadcast(command, to: sent, id: id, awaiting: awaited))
         }
-        return (awaited.union(late), failed)
+        return (awaited, failed)
     }
 }
 
@@ -127,7 +123,7 @@ extension Nodes {
                 nodes[$0].trust.veto.mustGrantUntil,
             ]
         }
-        return changes.filter { context.now <= $0 && $0 <= limit && canWin(at: $0) }.min() ?? context.now
+        return changes.filter { $0 <= limit && canWin(at: $0) }.min() ?? context.now
     }
 
     /// Whether a quarantine, or for a job a recovery, has lasted beyond this instant.
@@ -144,24 +140,25 @@ extension Nodes {
     ///   - isRenewal: See ``Node/isFull(forRenewal:)``.
     func hasCapacity(at context: borrowing Context, waitsForStalled: Bool, isRenewal: Bool = false) -> Bool {
         if !waitsForStalled, all.allSatisfy({ nodes[$0].waitingCount < nodes[$0].limit.size }) { return true }
-        var free = NodeSet()
+        var worthWaitingFor = all
         var busy = NodeSet()
         for node in all {
             let isFull = nodes[node].isFull(forRenewal: isRenewal)
             switch nodes[node].availability(at: context).status {
-            case .down, .alias: break
+            case .down, .alias: worthWaitingFor.remove(node)
             case _ where nodes[node].awaitsReclaims(at: context):
                 // All reclaims must arrive within the quarantine, so they cannot wait for the limit to grow.
                 busy[node] = nodes[node].waitingCount >= context.policy.inFlightLimit.upperBound
-                free[node] = !busy[node]
-            case .stalled, .silent: busy[node] = isFull || waitsForStalled
+            case .stalled, .silent:
+                worthWaitingFor[node] = isFull || waitsForStalled
+                busy.insert(node)
             case .ready, .starting:
                 // An attempt would use up its time in the node's queue.
                 busy[node] = isFull || waitsForStalled && !nodes[node].queued.isEmpty
-                free[node] = !busy[node]
             }
         }
-        return context.policy.quorum.isMet(by: free) || !context.policy.quorum.isMet(by: free.union(busy))
+        let free = worthWaitingFor.subtracting(busy)
+        return context.policy.quorum.isMet(by: free) || !context.policy.quorum.isMet(by: worthWaitingFor)
     }
 
     /// The votes of an attempt or a renewal that was never sent, because too few nodes had capacity.

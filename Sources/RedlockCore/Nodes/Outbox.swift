@@ -27,7 +27,6 @@ struct Outbox: Sendable {
     private var unanswered = Deque<(write: Write, sentAt: Instant)>()
     /// A queue for each of the ``retryDelays``, so each is in the order of time.
     private var retries = retryDelays.map { _ in Deque<(write: Write, dueAt: Instant)>() }
-    private var retryCount = 0
     private var answered = Deque<(write: Write, answeredAt: Instant)>()
     /// The owners of commands that set a key, and were unanswered when their connection ended.
     private var unansweredOwners: Set<OwnerID> = []
@@ -35,12 +34,10 @@ struct Outbox: Sendable {
     var unreplicatedUntil: Instant?
 
     /// The releases whose keys may still be on the node.
-    var owedReleases: Int { unanswered.count + retryCount }
+    var owedReleases: Int { retries.reduce(unanswered.count) { $0 + $1.count } }
     var hasUnanswered: Bool { !unanswered.isEmpty }
 
-    var nextRetry: Instant {
-        retryCount == 0 ? .distantFuture : retries.reduce(.distantFuture) { min($0, $1.first?.dueAt ?? $0) }
-    }
+    var nextRetry: Instant { retries.reduce(.distantFuture) { min($0, $1.first?.dueAt ?? $0) } }
 
     // MARK: Keeping
 
@@ -82,7 +79,6 @@ struct Outbox: Sendable {
             return
         }
         retries[release.retries].append((release, now + Self.retryDelays[release.retries]))
-        retryCount += 1
         enforceCapacity()
     }
 
@@ -92,7 +88,6 @@ struct Outbox: Sendable {
             _ = answered.removeFirst()
         } else if let oldest = retries.lastIndex(where: { !$0.isEmpty }) {
             _ = retries[oldest].removeFirst()
-            retryCount -= 1
         } else {
             _ = unanswered.removeFirst()
         }
@@ -123,7 +118,6 @@ struct Outbox: Sendable {
                 due.append(Write(command.loadingScript, retries: index + 1))
             }
         }
-        retryCount -= due.count
         return due
     }
 

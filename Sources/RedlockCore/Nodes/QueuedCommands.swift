@@ -20,9 +20,7 @@ struct QueuedCommands: Sendable {
     }
 
     /// Returns true once if the acquire of this owner is known to have never left.
-    mutating func takeUnsentOwner(_ owner: OwnerID) -> Bool {
-        !unsentOwners.isEmpty && unsentOwners.remove(owner) != nil
-    }
+    mutating func takeUnsentOwner(_ owner: OwnerID) -> Bool { unsentOwners.remove(owner) != nil }
 
     /// Returns the commands that were not late before. No broadcast waits for them any longer.
     mutating func markLate() -> [PendingCommand] {
