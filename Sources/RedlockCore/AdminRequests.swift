@@ -68,7 +68,7 @@ struct AdminRequests: Sendable {
             nodes[node].missing -= 1
             if let answer {
                 nodes[node].all.append(answer)
-            } else if case .failed(let failure) = vote, nodes[node].failure == nil {
+            } else if case .failed(let failure) = vote {
                 nodes[node].failure = failure
             }
             if context.policy.quorum.isMet(by: succeeded) { patienceEnd = min(patienceEnd, context.now + timeout) }
@@ -105,7 +105,7 @@ struct AdminRequests: Sendable {
 
     /// Counts an answer, or the failed vote in its place, and answers the caller after the last one.
     mutating func record(_ vote: Vote, answer: Answer?, from node: Int, id: AdminRequestID, into batch: inout Batch) {
-        guard let index = open.firstIndex(where: { $0.id == id }), open[index].nodes[node].missing > 0 else { return }
+        guard let index = open.firstIndex(where: { $0.id == id }) else { return }
         open[index].record(vote, answer: answer, from: node, at: batch.context)
         let hasQuorum = batch.policy.quorum.isMet(by: open[index].succeeded)
         if open[index].unanswered.isEmpty || (open[index].endsAtQuorum && hasQuorum) { finish(index, into: &batch) }

@@ -48,11 +48,7 @@ package struct Deque<Element> {
         let element = ring[head].take()!
         head = position(1)
         count -= 1
-        if isEmpty {
-            // The next elements use the same memory again, which the cache still has.
-            head = 0
-            if ring.count > Limits.keptElements { ring = [] }
-        }
+        if isEmpty, ring.count > Limits.keptElements { ring = [] }
         return element
     }
 
@@ -130,7 +126,7 @@ package struct DeadlineQueue: Sendable {
 
     /// Moves an item from this position to where it belongs. The item at this position is overwritten.
     private mutating func move(_ item: Item, from position: Int) {
-        if position > 0, item.precedes(heap[(position - 1) / Self.children]) {
+        if item.precedes(heap[position]) {
             siftUp(item, from: position)
         } else {
             siftDown(item, from: position)

@@ -81,9 +81,7 @@ package struct Engine: Sendable {
         var effects = Effects(nodes: exchange(&nodes, with: Nodes([])), batch: batch)
         // Before the inputs, because they may answer commands from before a gain of the clock. Such answers say nothing
         // about the time after the gain.
-        if let wall, shutdown != .done, policy.watchesClocks,
-            let gain = clocks.detectGain(wall: wall, at: effects.batch.context)
-        {
+        if let wall, policy.watchesClocks, let gain = clocks.detectGain(wall: wall, at: effects.batch.context) {
             requests.recordClockGain(gain, effects: &effects)
             finishInput(effects: &effects)
         }
@@ -135,7 +133,7 @@ extension Engine {
                 $0.handleDisconnect(of: connection, reason: reason, kind: kind, into: &$1)
             }
         case .answers(let node, let connection, let answers):
-            for answer in answers where shutdown != .done {
+            for answer in answers {
                 route(answer, of: node, connection: connection, effects: &effects)
                 finishInput(effects: &effects)
             }

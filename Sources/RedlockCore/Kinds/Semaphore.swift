@@ -49,7 +49,7 @@ struct LocalPermits: Sendable {
 
     /// Call it when an attempt has failed, or the request is over.
     mutating func giveBack(_ index: Int) {
-        guard !ofRequest.isEmpty, let (key, permit) = ofRequest.removeValue(forKey: index) else { return }
+        guard let (key, permit) = ofRequest.removeValue(forKey: index) else { return }
         inUse[key]?.remove(permit)
         if inUse[key]?.isEmpty == true { inUse[key] = nil }
     }

@@ -11,10 +11,8 @@ extension LockSession {
     /// Sends `SET key ownerID NX PX ttl` to all nodes, or the script that also handles waiters and fencing.
     mutating func acquire(_ acquisition: Verb.Acquisition, effects: inout Effects) -> Outcome? {
         machine.beginAttempt(as: effects.newOwnerID(), proposedToken: acquisition.proposedToken, at: effects.context)
-        // A first plain attempt has nothing to reset, and a write would allocate the box.
-        if machine.attempt.number > 1 || acquisition != .plain {
-            refusals.beginAttempt(isExplained: acquisition != .plain)
-        }
+        // Only a first attempt is plain. It has nothing to reset, and a write would allocate the box.
+        if acquisition != .plain { refusals.beginAttempt() }
         var command = command(.acquire(milliseconds: request.ttl.millisecondsRoundedUp, acquisition))
         command.entry = queue?.entry
         // An attempt may be refused before a command is sent again, and would then lack its queue entry on that node. An uncontended
@@ -39,7 +37,6 @@ extension LockSession {
     /// Fails an attempt that the ``Backlog`` could not admit in time. It asks no node.
     mutating func failWithoutCapacity(effects: inout Effects) -> Outcome? {
         machine.beginAttempt(as: effects.newOwnerID(), at: effects.context)
-        refusals.beginAttempt(isExplained: false)
         return recordFailures(effects.nodes.failuresWithoutCapacity(at: effects.context), effects: &effects)
     }
 

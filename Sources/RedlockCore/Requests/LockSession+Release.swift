@@ -51,8 +51,8 @@ extension LockSession {
         effects.answer(.foundGone(id, loss))
     }
 
-    /// Tries again on the nodes that have failed and can answer now, or gives up.
-    mutating func retryMinimumHold(effects: inout Effects) {
+    /// Tries a minimum hold again on the nodes that have failed and can answer now, or gives up. A plain release has no such retry.
+    mutating func retryOrEndRelease(effects: inout Effects) {
         guard minimumHold.planRetry(ttl: request.ttl, at: effects.context) else {
             if effects.now < minimumHold.end { effects.answer(.minimumHoldNotKept(id)) }
             return endRelease(effects: &effects)
@@ -64,7 +64,7 @@ extension LockSession {
         }
     }
 
-    mutating func endRelease(effects: inout Effects) {
+    private mutating func endRelease(effects: inout Effects) {
         machine.end()
         let held = effects.now - machine.lease.wonAt
         let isConfirmed = effects.policy.quorum.isMet(by: machine.release.confirmed)
@@ -90,7 +90,7 @@ extension LockSession {
         let minimumHoldEnd = machine.lease.start + (request.minimumHold ?? .zero)
         if machine.isHeld, minimumHoldEnd <= keys.latest.expiry {
             detach(effects: &effects)
-        } else if machine.hasLease {
+        } else {
             release(effects: &effects)
         }
     }

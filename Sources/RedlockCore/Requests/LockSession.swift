@@ -86,8 +86,7 @@ struct LockSession: Sendable {
         case .acquiring: return failAttempt(machine.attempt.isOverdue ? .unavailable : .expired, effects: &effects)
         case .held: handleLeaseTimer(effects: &effects)
         case .lost: release(effects: &effects)
-        case .releasing where minimumHold.keepsKey: retryMinimumHold(effects: &effects)
-        case .releasing: endRelease(effects: &effects)
+        case .releasing: retryOrEndRelease(effects: &effects)
         case .idle, .ended: break
         }
         return nil

@@ -89,8 +89,8 @@ extension Requests {
                 } else {
                     locks[index].recordVote(vote, answer: reply?.answer, from: node, effects: &effects)
                 }
-            if let fencing = locks[index].machine.attempt.fencing, fencing.raises > 0 {
-                counters.remember(fencing.token, of: locks[index].request.key)
+            if let token = locks[index].machine.attempt.fencing?.token {
+                counters.remember(token, of: locks[index].request.key)
             }
             followUp(outcome, of: index, effects: &effects)
         case .extend(_, let round):
@@ -187,7 +187,7 @@ extension Requests {
         guard !backlog.isEmpty,
             effects.nodes.hasCapacity(at: effects.context, waitsForStalled: true, isRenewal: backlog.hasRenewals)
         else { return false }
-        let onlyRenewals = backlog.hasRenewals && !effects.nodes.hasCapacity(at: effects.context, waitsForStalled: true)
+        let onlyRenewals = !effects.nodes.hasCapacity(at: effects.context, waitsForStalled: true)
         switch backlog.admit(locks, onlyRenewals: onlyRenewals, at: effects.context) {
         case .attempt(let index): beginAttempt(index, effects: &effects)
         case .renewal(let index): locks[index].sendRenewal(effects: &effects)

@@ -18,14 +18,19 @@ struct Contention: Sendable {
     /// The nodes at which the resource's channels are subscribed to; nil if this process does not listen to them.
     var subscribed: NodeSet?
     /// Until when it is kept without requests, for its subscriptions.
-    var lingersUntil = Instant.distantFuture
+    var lingersUntil: Instant
 
-    init(key: ResourceKey, head: Int? = nil) {
+    init(key: ResourceKey, head: Int? = nil, subscribed: NodeSet? = nil, lingersUntil: Instant = .distantFuture) {
         self.key = key
         self.head = head
+        self.subscribed = subscribed
+        self.lingersUntil = lingersUntil
     }
 
-    var isIdle: Bool { head == nil && queue.isEmpty }
+    /// Forgets what the last requests have met, and keeps only the subscriptions.
+    mutating func linger(until end: Instant) {
+        self = Contention(key: key, subscribed: subscribed, lingersUntil: end)
+    }
 
     mutating func enqueue(_ index: Int) {
         queue.append(index)

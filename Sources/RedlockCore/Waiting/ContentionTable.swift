@@ -14,7 +14,7 @@ struct ContentionTable: Sendable {
 
     var count: Int { entries.count - free.count }
     /// The indices of the contentions that listen.
-    var listening: [Int] { listeningCount == 0 ? [] : entries.indices.filter { self[$0].subscribed != nil } }
+    var listening: [Int] { entries.indices.filter { self[$0].subscribed != nil } }
 
     subscript(index: Int) -> Contention {
         get { entries[index].contention }
@@ -46,7 +46,8 @@ struct ContentionTable: Sendable {
     }
 
     mutating func remove(_ index: Int) {
-        precondition(self[index].isIdle, "cannot remove a contention entry that is in use")
+        precondition(
+            self[index].head == nil && self[index].queue.isEmpty, "cannot remove a contention entry that is in use")
         if self[index].subscribed != nil {
             listeningCount -= 1
             for name in self[index].key.names {

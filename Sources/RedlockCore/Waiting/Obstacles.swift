@@ -27,7 +27,7 @@ struct Obstacles: Sendable {
         guard case .refused(let obstacle, let remaining, let owner, let ahead) = answer else { return }
         if ahead > 0 { queued.insert(node) }
         waitersAhead = max(waitersAhead, ahead)
-        if let remaining, remaining < .forever { firstExpiry = min(firstExpiry, now + remaining + Self.expiryMargin) }
+        if let remaining { firstExpiry = min(firstExpiry, now + remaining + Self.expiryMargin) }
         switch (obstacle, mode) {
         case (.waiter, _):
             isKeptForWaiter = true

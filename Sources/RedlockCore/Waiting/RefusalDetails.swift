@@ -13,10 +13,10 @@ struct RefusalDetails: Sendable {
     /// The nodes whose notification makes the next attempt earlier. A node that refuses after the decision is not added.
     private var awaited = NodeSet()
 
-    /// Forgets the last attempt, but not what several attempts in a row have shown.
-    mutating func beginAttempt(isExplained: Bool) {
+    /// Begins an attempt that is no plain SET. Forgets the last attempt, but not what several attempts in a row have shown.
+    mutating func beginAttempt() {
         var next = RefusalDetails()
-        next.areExplained = isExplained
+        next.areExplained = true
         next.splits = splits
         next.obstacles.freePermits.held = obstacles.freePermits.held
         self = next
@@ -106,7 +106,7 @@ extension RefusalDetails {
     /// - Parameter isTurn: Whether the node keeps the lock for this request. That also ends a pause after split votes.
     mutating func receiveNotification(from node: Int, isTurn: Bool, for machine: borrowing LockMachine) -> Bool {
         if machine.isAcquiring { notified.insert(node) }
-        return machine.state == .idle && (awaited.contains(node) || isTurn && splits > 0)
+        return awaited.contains(node) || isTurn && splits > 0
     }
 
     /// The permits among which the next attempt chooses.

@@ -188,11 +188,10 @@ extension Requests {
         followUp(locks[index].acquire(acquisition, effects: &effects), of: index, effects: &effects)
     }
 
-    /// capacity → votes, all of which have failed
+    /// capacity → refused, backoff or queued, as after an attempt that all nodes have failed
     private mutating func failWithoutCapacity(_ index: Int, effects: inout Effects) {
         backlog.reportOverload(&effects.batch)
         backlog.remove(index)
-        locks[index].wait = .votes
         followUp(locks[index].failWithoutCapacity(effects: &effects), of: index, effects: &effects)
     }
 

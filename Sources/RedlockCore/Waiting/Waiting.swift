@@ -79,7 +79,7 @@ extension Waiting {
             turns.append((index, .tryNow))
             return nil
         }
-        guard !contentions[entry].isIdle else {
+        guard contentions[entry].head != nil else {
             contentions[entry].head = index
             contentions[entry].lingersUntil = .distantFuture
             members[index] = .contending(entry, isQueued: false)
@@ -225,10 +225,7 @@ extension Waiting {
 
     /// Subscribes to the channels of a request's resource, until the resource has not been wanted for a while.
     mutating func listen(for index: Int, effects: inout Effects) {
-        guard !isListening(for: index), canListen(for: index),
-            !effects.batch.isShuttingDown,
-            let entry = makeContention(for: index)
-        else { return }
+        guard !isListening(for: index), canListen(for: index), let entry = makeContention(for: index) else { return }
         contentions.beginListening(entry)
         for node in effects.nodes.all { subscribe(entry, on: node, effects: &effects) }
     }
@@ -281,10 +278,7 @@ extension Waiting {
             return remove(index, effects: &effects)
         }
         let end = effects.now + Limits.contentionLinger
-        contentions[index].latestRefusal = nil
-        contentions[index].busySince = .distantFuture
-        contentions[index].companions = Companions()
-        contentions[index].lingersUntil = end
+        contentions[index].linger(until: end)
         lingering.append((contentions.id(of: index), end))
     }
 
@@ -305,7 +299,7 @@ extension Waiting {
     func contains(_ index: Int) -> Bool {
         switch member(index) {
         case .none: false
-        case .alone(let key): uncontended[key.shortDigest] == Int32(index) && contentions.index(of: key) == nil
+        case .alone(let key): head(of: key) == index
         case .contending(let entry, isQueued: true): contentions[entry].queue.contains(index)
         case .contending(let entry, isQueued: false): contentions[entry].head == index
         }
