@@ -148,7 +148,7 @@ extension LockMachine {
         case wait
         /// The lease is valid for longer.
         case renewed(Renewal)
-        /// The lease keeps its validity, and an automatic renewal is retried.
+        /// The lease keeps its validity. While that lasts, an automatic renewal is retried.
         case failed(Renewal, ExtensionRefusal.Reason)
         /// Tell the holder to stop.
         case lost(Renewal, Loss.Reason)
@@ -227,7 +227,7 @@ extension LockMachine {
             lease.recordSuccess(of: renewal, policy: context.policy)
             return .renewed(renewal)
         case .won:
-            lease.planRetry(at: &context)
+            // The timer reports the loss.
             return .failed(renewal, .expired)
         case .keyGone:
             lose(.taken)

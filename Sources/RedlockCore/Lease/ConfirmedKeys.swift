@@ -35,9 +35,6 @@ struct ConfirmedKeys: Sendable {
         tally = attempt.tally
     }
 
-    /// Whether every node has voted in the last round that was won, and no renewal is under way.
-    func areSettled(for lease: borrowing Hold) -> Bool { lease.renewal == nil && tally.isComplete }
-
     /// The key that a node is known to have, until the node says otherwise; nil if none is known.
     func key(on node: Int) -> Keys? {
         latest.nodes.contains(node) ? latest : earlier.first { $0.nodes.contains(node) }

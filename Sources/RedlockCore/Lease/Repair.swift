@@ -24,7 +24,7 @@ struct Repairs: Sendable {
     mutating func plan(for lease: borrowing Hold, keys: borrowing ConfirmedKeys, at context: inout Context) {
         if keys.latest.nodes.count == context.policy.nodeCount {
             next = .distantFuture
-        } else if next == .distantFuture, count < Limits.repairsPerRound, keys.areSettled(for: lease) {
+        } else if next == .distantFuture, count < Limits.repairsPerRound, keys.tally.isComplete {
             let delay = Rules.repairDelay(ttl: lease.ttl, repairs: count, random: context.random())
             // By then the previous repair is answered, or has timed out.
             next = context.now + (count == 0 ? delay : max(delay, context.policy.nodeTimeout))

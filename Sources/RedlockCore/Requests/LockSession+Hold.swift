@@ -127,10 +127,9 @@ extension LockSession {
 
     mutating func recordRepair(_ vote: Vote, from node: Int, round: UInt32, effects: inout Effects) {
         // After a later round, this key ends too early to count, and that round has asked the node itself.
-        guard machine.isHeld, round == keys.round else { return }
+        guard round == keys.round else { return }
         keys.update(node, by: vote, round: round)
         if vote == .granted { effects.reportStep(.repaired(id, node: node)) }
-        repairs.plan(for: machine.lease, keys: keys, at: &effects.context)
     }
 
     /// A key that vanishes from a running server is repaired after the next round that is won. If no quorum has it, the lease is lost.

@@ -59,9 +59,8 @@ struct LockSession: Sendable {
         case .attempt(_, let number): number == machine.attempt.number && (machine.isAcquiring || machine.isHeld)
         case .raise(_, let number, let round):
             wants(.attempt(id, number: number)) && round == machine.attempt.fencing?.raises
-        // Also if that round was won without the node, which may then become one more confirmed node.
-        // The latest round is wanted even after it has failed, because only its answer shows a key that must be reclaimed.
-        case .extend(_, let round): machine.isHeld && (round == machine.lease.rounds || round == keys.round)
+        // The latest round is wanted even after its decision. The answer confirms one more node, or shows a key that must be reclaimed.
+        case .extend(_, let round): machine.isHeld && round == machine.lease.rounds
         case .lookup: machine.isUndecided
         case .repair: false
         case .release, .adminRequest, .none: true
