@@ -213,7 +213,7 @@ extension Engine {
         shutdown = .awaitingRequests
         effects.batch.isShuttingDown = true
         requests.shutDown(effects: &effects)
-        effects.nodes.beginShutdown(&effects.batch)
+        effects.nodes.hurryProbes(at: effects.batch.context)
     }
 
     private mutating func advanceShutdown(effects: inout Effects) {

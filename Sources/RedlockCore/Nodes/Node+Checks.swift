@@ -45,8 +45,8 @@ extension Node {
         handleDataLoss(since: lastChange, into: &batch)
     }
 
-    /// Takes the answer if it is to a check, and returns whether it is.
-    mutating func handleCheck(_ sent: PendingCommand, answer: Answer, into batch: inout Batch) -> Bool {
+    /// Takes the answer if it is to a check.
+    mutating func handleCheck(_ sent: PendingCommand, answer: Answer, into batch: inout Batch) {
         switch sent.command.operation {
         case .ask(.clock):
             if let gain = trust.compareClock(answer, sentAt: sent.sentAt, into: &batch) {
@@ -57,9 +57,8 @@ extension Node {
             if case .failed(let error) = answer {
                 trust.recordWriteError(error.text, isDenied: error.kind == .denied, into: &batch)
             }
-        default: return false
+        default: break
         }
-        return true
     }
 
     private mutating func send(_ command: Command, into batch: inout Batch) {
@@ -76,7 +75,7 @@ extension Node {
 
     /// The order in wait queues needs the clock even if it is not watched.
     mutating func sampleClockForOrder(_ batch: inout Batch) {
-        if trust.clock.due <= batch.now, waitingCount < limit.size { sampleClock(&batch) }
+        if trust.clock.due <= batch.now { sampleClock(&batch) }
     }
 
     private mutating func sampleClock(_ batch: inout Batch) {

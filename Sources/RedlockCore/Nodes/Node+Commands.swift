@@ -36,7 +36,7 @@ extension Node {
         let content = pending.content
         guard !content.command.isRelease else { return submitRelease(pending, into: &batch) }
         let isRepair = content.command.isRepair
-        if isConnected, !isRepair { sendChecks(before: content, into: &batch) }
+        if isConnected { sendChecks(before: content, into: &batch) }
         guard waitingCount < (content.isOptionalRepair ? Limits.commandsBeforeRepairs : Limits.commandsPerNode) else {
             return .failed(.overloaded)
         }
@@ -156,7 +156,7 @@ extension Node {
             return nil
         }
         batch.endPart(of: sent.broadcast, on: index)
-        if handleCheck(sent, answer: answer, into: &batch) { return nil }
+        handleCheck(sent, answer: answer, into: &batch)
 
         if sent.command.isAcquire {
             if answer.errorKind == .denied {

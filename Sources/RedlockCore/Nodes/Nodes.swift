@@ -306,17 +306,15 @@ extension Nodes {
         nodes[node].listener.dial(&batch)
     }
 
-    private mutating func stopListening(_ batch: inout Batch) {
-        listenersCloseAt = .distantFuture
-        for node in all { nodes[node].listener.stop(&batch) }
-    }
-
     func subscriptionsDeadline(_ policy: Policy) -> Instant {
         all.reduce(listenersCloseAt) { min($0, nodes[$1].listener.deadline(policy)) }
     }
 
     mutating func handleSubscriptionsTimer(_ batch: inout Batch) {
-        if listenersCloseAt <= batch.now { stopListening(&batch) }
+        if listenersCloseAt <= batch.now {
+            listenersCloseAt = .distantFuture
+            for node in all { nodes[node].listener.stop(&batch) }
+        }
         for node in all where nodes[node].listener.deadline(batch.policy) <= batch.now {
             nodes[node].listener.handleTimer(&batch)
             listen(node, into: &batch)
@@ -346,11 +344,9 @@ extension Nodes {
 extension Nodes {
     func owedReleases(of node: Int) -> Int { nodes[node].outbox.owedReleases }
 
-    mutating func beginShutdown(_ batch: inout Batch) {
-        stopListening(&batch)
-        for node in all where nodes[node].isConnected && nodes[node].outbox.unreplicatedUntil != nil {
-            nodes[node].hurryProbe(at: batch.context)
-        }
+    /// A shutdown waits until a probe has shown that the replicas have the last writes.
+    mutating func hurryProbes(at context: borrowing Context) {
+        for node in all where nodes[node].isConnected { nodes[node].hurryProbe(at: context) }
     }
 
     /// Whether a shutdown has to wait for writes that no broadcast tracks.

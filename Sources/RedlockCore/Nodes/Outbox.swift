@@ -122,10 +122,7 @@ struct Outbox: Sendable {
     }
 
     /// Returns what is due after a loss of data.
-    mutating func takeAnswered() -> [Write] {
-        unreplicatedUntil = nil
-        return answered.removeAll().map { Write($0.write.command.loadingScript) }
-    }
+    mutating func takeAnswered() -> [Write] { answered.removeAll().map { Write($0.write.command.loadingScript) } }
 }
 
 extension Command {

@@ -274,9 +274,7 @@ extension Waiting {
 
     /// Ends a contention without requests. A worker often asks again at once, so subscriptions stay for a while.
     private mutating func retire(_ index: Int, effects: inout Effects) {
-        guard contentions[index].subscribed != nil, !effects.batch.isShuttingDown else {
-            return remove(index, effects: &effects)
-        }
+        guard contentions[index].subscribed != nil else { return remove(index, effects: &effects) }
         let end = effects.now + Limits.contentionLinger
         contentions[index].linger(until: end)
         lingering.append((contentions.id(of: index), end))
