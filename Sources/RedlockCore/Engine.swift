@@ -198,10 +198,9 @@ extension Engine {
             }
             requests.applyChanges(effects: &effects)
         }
-        effects.nodes.handleSubscriptionsTimer(&effects.batch)
-        routeNodeEvents(effects: &effects)
         adminRequests.handleTimer(&effects.batch)
         requests.handleTimer(effects: &effects)
+        effects.nodes.handleSubscriptionsTimer(&effects.batch)
     }
 }
 

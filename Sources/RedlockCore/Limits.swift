@@ -122,7 +122,7 @@ package enum Limits {
     /// Pauses of this process that an engine remembers. For a lease that spans more pauses, the last ones are reported.
     package static let keptPauses = 8
 
-    /// Calls of one request, or of one node beyond its commands, in one timer input. The rest waits for the next timer
+    /// Calls for each request, or of one node beyond its commands, in one timer input. The rest waits for the next timer
     /// input, so that an instant that stays due cannot keep the engine in this one.
     package static let callsPerTimer = 8
 

@@ -85,7 +85,7 @@ struct LockTable: Sendable {
         free.append(Int(lock.index))
     }
 
-    mutating func markChanged(_ index: Int) {
+    private mutating func markChanged(_ index: Int) {
         guard !entries[index].isChanged else { return }
         precondition(entries[index].isUsed, "cannot change an inactive request")
         entries[index].isChanged = true
@@ -107,7 +107,4 @@ struct LockTable: Sendable {
         free.append(index)
         count -= 1
     }
-
-    /// Takes a request off the timer until its next change.
-    mutating func setAside(_ index: Int) { deadlines.set(index, to: .distantFuture) }
 }

@@ -23,7 +23,6 @@ extension Requests {
         let index = locks.begin(lock, request: request, at: effects.now)
         guard !effects.batch.isShuttingDown else { return locks[index].abandon(.shutDown, effects: &effects) }
         enqueue(index, effects: &effects)
-        takeTurns(effects: &effects)
     }
 
     /// An adoption does not queue behind the other requests of its process, because these wait for the very lock that it adopts.
@@ -106,7 +105,6 @@ extension Requests {
         case .release: locks[index].recordReleaseVote(vote, from: node, effects: &effects)
         case .adminRequest, .none: break
         }
-        takeTurns(effects: &effects)
     }
 
     /// Fails a vote that reports an implausible fencing counter. A plausible one is remembered, so that the next proposal exceeds it.
@@ -134,7 +132,6 @@ extension Requests {
                 followUp(
                     locks[index].handleShortenedKeys(on: node, by: time, effects: &effects), of: index,
                     effects: &effects)
-                takeTurns(effects: &effects)
             }
         case .listening: waiting.subscribeAll(on: node, effects: &effects)
         case .subscriptionsLost: waiting.forgetSubscriptions(on: node)
@@ -159,14 +156,13 @@ extension Requests {
 extension Requests {
     /// Follows up all changes, and begins the attempts and renewals that have become possible.
     mutating func settle(effects: inout Effects) {
-        applyChanges(effects: &effects)
-        while waiting.advance(effects: &effects) || admitNext(effects: &effects) {
-            takeTurns(effects: &effects)
+        repeat {
             applyChanges(effects: &effects)
-        }
+        } while waiting.advance(effects: &effects) || admitNext(effects: &effects)
     }
 
     mutating func applyChanges(effects: inout Effects) {
+        takeTurns(effects: &effects)
         while let index = locks.nextChange() {
             // A renewal that fails at once may begin the next one.
             while locks[index].machine.hasUnsentRenewal, !backlog.mustWait(effects.nodes, at: effects.context) {
@@ -200,31 +196,15 @@ extension Requests {
 // MARK: - Time
 
 extension Requests {
-    /// Calls the requests that are due. A request that stays due is set aside, so that the others get their call and the driver gets its
-    /// thread back.
+    /// Calls the requests that are due. The calls are limited, so that the driver gets its thread back, and its ``ProgressWatch`` notices a
+    /// request that stays due.
     mutating func handleTimer(effects: inout Effects) {
         waiting.handleTimer(effects: &effects)
-        // `callsInARow` stops one request that stays due. `calls` stops several that stay due in turn.
-        var calls = Limits.callsPerTimer * (locks.count + 1)
-        var latest = -1
-        var callsInARow = 0
-        var setAside = [LockID]()
-        while calls > 0, let (deadline, index) = locks.deadlines.first, deadline <= effects.now {
-            callsInARow = index == latest ? callsInARow + 1 : 1
-            latest = index
-            guard callsInARow <= Limits.callsPerTimer else {
-                locks.setAside(index)
-                setAside.append(locks[index].id)
-                continue
-            }
-            calls -= 1
-            if locks[index].deadline(effects.policy) <= effects.now { handleTimer(of: index, effects: &effects) }
-            locks.markChanged(index)
-            takeTurns(effects: &effects)
+        for _ in 0..<Limits.callsPerTimer * (locks.count + 1) {
             applyChanges(effects: &effects)
+            guard let (deadline, index) = locks.deadlines.first, deadline <= effects.now else { return }
+            handleTimer(of: index, effects: &effects)
         }
-        // Put them back on the timer. The driver's `ProgressWatch` notices if they stay due.
-        for index in setAside.compactMap(locks.index) { locks.markChanged(index) }
     }
 
     private mutating func handleTimer(of index: Int, effects: inout Effects) {

@@ -301,7 +301,6 @@ extension Requests {
             return
         }
         tryNow(index, effects: &effects)
-        takeTurns(effects: &effects)
     }
 
     /// Shortens the backoff of the waiters that have to poll from now on. Their next attempt takes them out of the nodes' wait queues.
