@@ -46,9 +46,7 @@ struct PreconditionTests {
             for _ in 1...2 { queue.remove(0) }
         }
         all["the request has already joined"] = {
-            var locks = LockTable()
-            _ = locks.newLock()
-            for _ in 1...2 { _ = $0.waiting.join(0, key: $0.key, among: locks, at: $0.batch.now) }
+            for _ in 1...2 { _ = $0.waiting.join(0, key: $0.key, wanting: .whole, at: $0.batch.now) }
         }
         all["cannot remove a contention entry that is in use"] = { $0.contentions.remove(0) }
         all["the placeholder generator must not be used"] = { _ = $0.batch.context.random() }

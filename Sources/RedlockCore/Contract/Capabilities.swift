@@ -63,7 +63,7 @@ extension [Capabilities] {
     package func problem(with request: AcquireRequest, lists: [NodeSet]) -> String? {
         let permanentRefusals = map { $0.problem(with: request.mode, ttl: request.ttl) }
         let able = NodeSet(first: count).filter { permanentRefusals[$0] == nil }
-        guard able.count < count, !Quorum(nodes: count, lists: lists).isMet(by: able) else { return nil }
+        guard !Quorum(nodes: count, lists: lists).isMet(by: able) else { return nil }
         return permanentRefusals.lazy.compactMap { $0 }.first
     }
 }

@@ -70,10 +70,7 @@ struct Backlog: Sendable {
         renewals.set(index, to: .distantFuture)
         attempts.set(index, to: .distantFuture)
         if attempts.count == 0 { pace = Pace() }
-        if isEmpty {
-            isReported = false
-            wasLastTurnRenewal = false
-        }
+        if isEmpty { isReported = false }
     }
 
     /// Takes out what is to be sent next. The backlog must have something that the nodes have capacity for.

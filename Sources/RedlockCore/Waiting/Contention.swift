@@ -13,7 +13,7 @@ struct Contention: Sendable {
     var hasOverdue = false
     /// What the nodes last said; nil after a grant or split votes.
     var latestRefusal: SharedRefusal?
-    /// Since when this process has had the lock without a break; the distant future if it has not.
+    /// Since when the requests of this process have wanted the lock without a refusal or a pause; the distant future after one of those.
     var busySince = Instant.distantFuture
     /// The nodes at which the resource's channels are subscribed to; nil if this process does not listen to them.
     var subscribed: NodeSet?

@@ -40,8 +40,8 @@ struct QueueState: Sendable {
 
     /// Takes the request out of the queues, where no release of its own does. The command has a new owner ID, so it deletes no key.
     func leave(on nodes: NodeSet, for request: AcquireRequest, effects: inout Effects) {
+        guard entry.order != .last else { return }
         let targets = nodes.intersection(effects.nodes.responsive(at: effects.context))
-        guard entry.order != .last, !targets.isEmpty else { return }
         let command = Command(
             .verb(.release()), key: request.key, ownerID: effects.newOwnerID(), mode: request.mode, entry: leavingEntry)
         effects.send(command, to: targets, purpose: .none)

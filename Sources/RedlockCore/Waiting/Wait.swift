@@ -16,8 +16,8 @@
 /// A request passes through `capacity` at once unless the nodes are busy. If its time there runs out, that counts as a failed attempt. On
 /// stores without wait queues, a turn may begin with a `backoff`.
 ///
-/// A failed attempt ends the request if it has no time or attempts left. In `queued` and `overdue`, a request is refused without an attempt
-/// of its own, by a ``SharedRefusal``. A cancellation or a shutdown ends every state.
+/// A companion goes from its arrival straight to `capacity`. A failed attempt ends the request if it has no time or attempts left. In `queued` and `overdue`, a request is refused without an attempt
+/// of its own, by a ``SharedRefusal``. A ``HolderLookup`` can refuse it in `backoff`. A cancellation or a shutdown ends every state.
 ///
 /// Only this file changes the state. ``Waiting`` keeps the order of the requests for each resource, and the ``Backlog`` keeps the order of
 /// those that wait for capacity.
@@ -59,7 +59,7 @@ extension Requests {
         let key = ResourceKey(bytes: locks[index].request.key, isList: locks[index].request.mode == .several)
         // Behind a holder of this process, the request waits for that holder, and not for the nodes.
         if !isHolder(waiting.head(of: key)) { locks[index].updateInterruption(effects) }
-        guard let count = waiting.join(index, key: key, among: locks, at: effects.now) else { return }
+        guard let count = waiting.join(index, key: key, wanting: locks[index].want, at: effects.now) else { return }
         effects.reportStep(.queued(locks[index].id, behind: count))
         guard locks[index].request.deadline > effects.now else { return endWait(of: index, effects: &effects) }
         // Its first attempt must come before the waiters of other processes that arrive later, so it needs an order.
@@ -314,12 +314,11 @@ extension Requests {
     /// Moves the deadlines of requests by their ``Interruption``. Call it when the availability of a node has changed.
     mutating func updateInterruptions(_ effects: borrowing Effects) {
         for index in locks.used where locks[index].machine.isUndecided && ahead(of: index) != .holder {
-            let before = locks[index].request.deadline
             locks[index].updateInterruption(effects)
             let deadline = locks[index].request.deadline
             switch locks[index].wait {
-            case .overdue where deadline > before: locks[index].wait = .queued
-            case .backoff where deadline < before: locks[index].wait.shorten(to: deadline)
+            case .overdue: locks[index].wait = .queued
+            case .backoff: locks[index].wait.shorten(to: deadline)
             default: break
             }
         }

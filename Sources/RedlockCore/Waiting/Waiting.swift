@@ -59,18 +59,16 @@ struct Waiting: Sendable {
 
 extension Waiting {
     /// Adds a request. Returns how many requests it has to wait for; nil if it gets its turn at once.
-    mutating func join(_ index: Int, key: ResourceKey, among locks: borrowing LockTable, at now: Instant) -> Int? {
+    mutating func join(_ index: Int, key: ResourceKey, wanting want: Want, at now: Instant) -> Int? {
         while members.count <= index {
             members.append(.none)
             wants.append(.whole)
         }
-        wants[index] = locks[index].want
+        wants[index] = want
         guard case .none = members[index] else { preconditionFailure("the request has already joined") }
         precondition(vacated.isEmpty, "the previous input was not fully processed")
         // If the digests collide, the other request is for another resource. A contention does it no harm.
-        if let other = uncontended[key.shortDigest].map(Int.init), let entry = makeContention(for: other),
-            locks[other].machine.isHeld
-        {
+        if let other = uncontended[key.shortDigest].map(Int.init), let entry = makeContention(for: other) {
             contentions[entry].busySince = now
         }
         guard let entry = contentions.index(of: key) else {
@@ -176,9 +174,7 @@ extension Waiting {
     }
 
     mutating func recordSplit(_ index: Int) {
-        guard let entry = contention(of: index) else { return }
-        contentions[entry].busySince = .distantFuture
-        if !isCompanion(index) { contentions[entry].latestRefusal = nil }
+        if let entry = contention(of: index), !isCompanion(index) { contentions[entry].latestRefusal = nil }
     }
 
     /// Returns whether the request was a companion, and now waits in the queue.
