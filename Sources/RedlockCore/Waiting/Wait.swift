@@ -14,10 +14,10 @@
 ///           └────────────── backoff ◀────────────┘
 ///
 /// A request passes through `capacity` at once unless the nodes are busy. If its time there runs out, that counts as a failed attempt. On
-/// stores without wait queues, a turn may begin with a `backoff`.
+/// stores without wait queues, a turn may begin with a `backoff`. A companion gets its turn while it is still in the queue.
 ///
-/// A companion goes from its arrival straight to `capacity`. A failed attempt ends the request if it has no time or attempts left. In `queued` and `overdue`, a request is refused without an attempt
-/// of its own, by a ``SharedRefusal``. A ``HolderLookup`` can refuse it in `backoff`. A cancellation or a shutdown ends every state.
+/// A failed attempt ends the request if it has no time or attempts left. In `queued` and `overdue`, a request is refused without an attempt
+/// of its own, by a ``SharedRefusal``, and in `backoff` by a ``HolderLookup``. A cancellation or a shutdown ends every state.
 ///
 /// Only this file changes the state. ``Waiting`` keeps the order of the requests for each resource, and the ``Backlog`` keeps the order of
 /// those that wait for capacity.
