@@ -33,6 +33,29 @@ struct DirectiveTests {
         }
     }
 
+    @Test("Each node's vote is reported once, also if the node was not connected yet, or could not be asked")
+    func votes() {
+        play(connected: false) { script in
+            script.disconnect(2)
+            let lock = script.acquire()
+            for node in 0...1 { script.connected(node) }
+            script.reply(0...1, .granted)
+            #expect(script.reportCount("vote") == 3)
+            script.extend(lock)
+            #expect(script.reportCount("vote") == 4)
+        }
+    }
+
+    @Test("Without the steps, a refusal is reported only if no holder explains it", arguments: [false, true])
+    func refusals(isHeld: Bool) {
+        let script = Script(Policy(nodes: 1), reports: false, seed: 1, at: #_sourceLocation)
+        script.start()
+        script.connected(0)
+        script.acquire(attempts: 1)
+        script.reply(0, isHeld ? .refused() : .error("OOM"))
+        #expect(reports(script) == (isHeld ? [] : ["refused"]))
+    }
+
     @Test("A refused subscription is reported")
     func refusedSubscription() {
         play(nodes: 1) { script in

@@ -1,3 +1,4 @@
+import RedlockNodeModel
 import RedlockTestSupport
 import Testing
 
@@ -186,7 +187,7 @@ struct ShutdownTests {
         play(nodes: 1) { script in
             script.shutdown()
             let locks = (1...10).map { _ in script.acquire() }
-            #expect(Set(locks).count == 10)
+            #expect(Set(locks).count == 10 && Set(locks.map(\.index)).count == 1)
             #expect(script.engine.requests.locks.count == 0)
         }
     }
@@ -209,12 +210,14 @@ struct ShutdownTests {
 
     @Test("Repeated shutdowns close the engine once")
     func repeatedShutdown() {
-        play(nodes: 1) { script in
+        play { script in
             let lock = script.hold()
             script.shutdown()
             script.shutdown()
             script.release(lock)
-            script.serve(0)
+            script.reply(0...1, .released)
+            #expect(script.handle(.shutdown).isEmpty, "the driver already waits for the last vote")
+            script.serve(2)
             script.shutdown()
             #expect(script.told.count { $0 == .closed } == 1)
         }
@@ -244,6 +247,7 @@ struct ShutdownTests {
     @Test("Shutdown is possible before the start")
     func beforeStart() {
         let script = Script(Policy(nodes: 1), seed: 1, at: #_sourceLocation)
+        script.timer()
         script.shutdown()
         #expect(script.takeAnswers() == [.closed])
         script.start()
@@ -341,7 +345,77 @@ struct ShutdownTests {
             script.advance(by: script.policy.nodeTimeout)
             script.shutdown()
             script.advance(by: script.policy.nodeTimeout)
-            #expect(script.sent(0).filter(\.isRelease).map(\.scriptMode) == [.loaded, .source])
+            #expect(script.sent(0).map(\.scriptMode) == [.digest, .loaded, .source], "the acquire is not sent again")
+        }
+    }
+
+    @Test("A release that was sent with its script is not sent again at the end")
+    func minimumHold() {
+        play(nodes: 1) { script in
+            let lock = script.acquire(minimumHold: .seconds(1))
+            script.serve(0)
+            script.beginWork(lock)
+            script.release(lock)
+            script.finish()
+            #expect(script.sent(0).count(where: \.isRelease) == 1)
+        }
+    }
+
+    @Test("A shutdown does not wait for a first dial that no request needs any more")
+    func firstDial() {
+        play(connected: false) { script in
+            for node in 0...1 { script.connected(node) }
+            let lock = script.acquire()
+            for node in 0...1 { script.serve(node) }
+            script.release(lock)
+            for node in 0...1 { script.serve(node) }
+            script.shutdown()
+            #expect(script.isClosed)
+        }
+    }
+
+    @Test("A shutdown repeats a release that fails as its last vote")
+    func lastVoteFails() {
+        play(nodes: 1) { script in
+            script.acquire()
+            script.shutdown()
+            script.reply(0, script.execute(script.unanswered(0)[0], on: 0))
+            script.reply(0, .error("BUSY"))
+            script.run(for: .seconds(1))
+            #expect(script.isClosed && !script.hasKey(0))
+        }
+    }
+
+    @Test("A call that comes while the driver waits for the last votes is answered before the end")
+    func lastCall() {
+        play(nodes: 2, connected: false) { script in
+            script.connected(0)
+            script.adminRequest(.trialWrite)
+            script.shutdown()
+            let request = script.adminRequest(.trialWrite)
+            #expect(script.handle(.votesEnded).last.map { "\($0)" } == "closed" && script.answers(request) != nil)
+        }
+    }
+
+    @Test("A shutdown does not wait for a node that is owed nothing, and for at most 5 s for one that keeps closing")
+    func flappingNode() {
+        play(nodes: 1) { script in
+            script.disconnect(0)
+            script.shutdown()
+            #expect(script.isClosed)
+        }
+        play(nodes: 1) { script in
+            script.acquire()
+            script.disconnect(0)
+            script.shutdown()
+            let end = script.now + script.policy.quorumWait
+            while script.now < end {
+                script.advance(to: script.nextDeadline)
+                guard script.connection(0) != nil else { continue }
+                script.connected(0)
+                script.disconnect(0)
+            }
+            #expect(script.isClosed && script.now == end)
         }
     }
 

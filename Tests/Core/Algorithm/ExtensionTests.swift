@@ -290,7 +290,10 @@ extension ExtensionTests {
             script.reply(0, .granted)
             #expect(script.unanswered(0) == [])
             script.timer()
-            #expect(script.told.contains { if case .notExtended(lock, _, [second]) = $0 { true } else { false } })
+            guard case .notExtended(lock, let refusal, [second])? = script.told.last else {
+                return script.complain("not refused")
+            }
+            #expect(refusal.reason == .expired)
         }
     }
 

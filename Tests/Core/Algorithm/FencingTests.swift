@@ -79,6 +79,16 @@ struct FencingTests {
         }
     }
 
+    @Test("A node that refuses after the token was raised is not sent the raise")
+    func lateRefusal() {
+        play { script in
+            script.acquire(wallClock: 1_000)
+            script.reply(0...1, .tooLow(7_000))
+            script.refuse(2)
+            #expect(script.sent(2).count == 1)
+        }
+    }
+
     @Test("An acquire proposes the wall-clock time as its fencing token, without an extra command")
     func proposal() {
         play(nodes: 3) { script in
@@ -95,14 +105,16 @@ struct FencingTests {
     /// key, or reports a number that no clock explains.
     @Test(
         "A node that reports a lost key or a bad counter during a token raise is repaired",
-        arguments: [Answer.missing, .refused(milliseconds: 5_000), .tooLow(Limits.highestFencingToken - 1)])
-    func missingKeyAtRaise(gone: Answer) {
+        arguments: [
+            (Answer.missing, false), (.missing, true), (.refused(milliseconds: 5_000), false),
+            (.tooLow(Limits.highestFencingToken - 1), false),
+        ])
+    func missingKeyAtRaise(gone: Answer, isAfterGrant: Bool) {
         play(nodes: 3) { script in
             let lock = script.acquire(wallClock: 5_000)
             script.reply(0...2, .tooLow(7_000))
             #expect(script.operations(2).last == .verb(.raise(to: 7_001)))
-            script.reply(2, gone)
-            script.reply(0...1, .granted)
+            for node in isAfterGrant ? [0, 1, 2] : [2, 0, 1] { script.reply(node, node == 2 ? gone : .granted) }
             #expect(token(script.takeAnswers()) == 7_001)
             script.advance(by: .seconds(1))
             let isRepaired = script.operations(2).contains { if case .verb(.repair) = $0 { true } else { false } }
@@ -324,6 +336,16 @@ struct FencingTests {
             script.reply(0, .tooLow(Limits.highestFencingToken - 1))
             script.reply(0, .granted)
             #expect(token(script.takeAnswers()) == Limits.highestFencingToken)
+        }
+    }
+
+    @Test("The highest token is not raised, even if a node calls it too low")
+    func highestToken() {
+        play(nodes: 1) { script in
+            script.acquire(attempts: 1, wallClock: 5_000)
+            for _ in 1...2 { script.reply(0, .tooLow(Limits.highestFencingToken - 1)) }
+            #expect(
+                script.operations(0).suffix(2) == [.verb(.raise(to: Limits.highestFencingToken)), .verb(.release())])
         }
     }
 

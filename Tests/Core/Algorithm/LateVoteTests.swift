@@ -133,6 +133,8 @@ struct LateVoteTests {
                 script.advance(by: .seconds(1))
             }
             #expect(script.unanswered(0).count(where: \.isExtension) == 1)
+            script.reply(1, .granted)
+            #expect(script.takeAnswers() == [], "a grant from before the gain does not count")
         }
     }
 

@@ -58,6 +58,7 @@ struct PatienceTests {
             script.advance(by: .milliseconds(750))
             script.reply(1, .granted)
             #expect(script.machine(of: lock).lease.validUntil == validUntil + .seconds(5))
+            #expect(script.unanswered(0).isEmpty, "no further renewal follows")
         }
     }
 
@@ -74,6 +75,7 @@ struct PatienceTests {
             script.run()
             #expect(script.told.last == .extended(lock, until: script.machine(of: lock).lease.validUntil, [caller]))
             #expect(script.answers(request)?[0].isSuccess == true)
+            #expect(!script.reports.contains { if case .vote(_, _, .pending) = $0 { true } else { false } })
         }
     }
 

@@ -132,6 +132,60 @@ struct ReleaseTests {
         }
     }
 
+    enum Circumstance: CaseIterable {
+        case none, quarantine, knownLoss, endOfValidity
+    }
+
+    @Test(
+        "A release that finds the key gone on a quorum reports a loss, unless something else explains that",
+        arguments: Circumstance.allCases)
+    func foundGone(circumstance: Circumstance) {
+        play { script in
+            let lock = script.hold()
+            if circumstance == .knownLoss { script.advance(by: .seconds(9)) }
+            if circumstance == .endOfValidity { script.pause(for: .milliseconds(9_898)) }
+            if circumstance == .quarantine {
+                script[server: 1].record = nil
+                script.advance(by: script.policy.probeInterval)
+                script.reply(0...2, .error("BUSY"))
+            }
+            let earlierLosses = script.reportCount("lost")
+            script.release(lock)
+            for node in circumstance == .knownLoss ? [1, 2] : [0, 1, 2] {
+                script.reply(node, node == 0 ? .released : .missing)
+            }
+            let votes = script.reports.compactMap { if case .lost(_, let loss, _) = $0 { loss.votes } else { nil } }
+            #expect(Array(votes[earlierLosses...]) == (circumstance == .none ? [[.granted, .missing, .missing]] : []))
+            #expect(script.foundGone == (circumstance == .none ? [lock] : []))
+        }
+    }
+
+    @Test(
+        "A release waits for the node that decides whether the lease was lost, unless the holder knows of a loss",
+        arguments: [false, true])
+    func decidingNode(isLost: Bool) {
+        play { script in
+            let lock = script.hold()
+            if isLost { script.advance(by: .seconds(9)) }
+            script.release(lock)
+            script.reply(0, .released)
+            script.reply(1, .missing)
+            #expect(script.told.contains(.released(lock)) == isLost)
+        }
+    }
+
+    @Test("A release ends once, although one timer makes a node late and also closes its connection")
+    func lateAndClosed() {
+        play { script in
+            let lock = script.hold()
+            script.release(lock)
+            script.reply(0...1, .error("BUSY"))
+            script.pause(for: script.policy.silenceTimeout)
+            script.timer()
+            #expect(script.takeAnswers() == [.released(lock)])
+        }
+    }
+
     @Test("A released lock can be acquired again at once")
     func reacquire() {
         play(nodes: 3) { script in

@@ -67,6 +67,59 @@ struct VetoTests {
         }
     }
 
+    @Test("A fenced attempt that waits for a veto does not raise its token")
+    func fenced() {
+        play { script in
+            script.acquire(wallClock: 1_000)
+            for node in 0...1 { script.serve(node) }
+            #expect(script.sent(0).compactMap(\.verb).count == 1)
+        }
+    }
+
+    @Test("An adoption only renews keys, so it waits for no veto")
+    func adoption() {
+        play { script in
+            let lock = script.adopt(OwnerID(number: 1))
+            for node in 0...1 {
+                while let command = script.unanswered(node).first {
+                    script.reply(node, command.isExtension ? .granted : script.execute(command, on: node))
+                }
+            }
+            #expect(script.wasGranted(lock))
+        }
+    }
+
+    @Test("If one disconnect refuses later requests and lets the first win, the refused ones do not ask again")
+    func refusalsAndGrant() {
+        play { script in
+            script.run()
+            let mode = Mode.permit(0, of: 2)
+            let locks = [
+                script.acquire(mode: mode), script.acquire(attempts: 1, mode: mode), script.acquire(mode: mode),
+            ]
+            // The votes on the first are split, so its next attempt follows that of the second.
+            for node in 0...2 { script.reply(node, .refused(milliseconds: 900, owner: OwnerID(number: UInt64(node)))) }
+            script.reply(0, .granted)
+            script.reply(1, .failed(.other, "OOM"))
+            for node in 0...1 { for answer in [Answer.missing, .granted] { script.reply(node, answer) } }
+            script.disconnect(2)
+            #expect(script.wasGranted(locks[0]) && locks[1...].allSatisfy { script.refusal(of: $0) != nil })
+        }
+    }
+
+    @Test(
+        "The refusal of a job names the recovering node only if the recovery is what has defeated it",
+        arguments: [[2], [1, 2], []])
+    func explanation(down: [Int]) {
+        play { script in
+            script.run()
+            for node in down { script.disconnect(node) }
+            let lock = script.acquire(attempts: 1, workload: .job)
+            if down.isEmpty { script.refuse(1) }
+            #expect(script.refusal(of: lock)?.votes[0].isQuarantined == (down == [2]))
+        }
+    }
+
     @Test("A majority that does not depend on a recovering node wins at once", arguments: [Workload.request, .job])
     func independentMajority(workload: Workload) {
         play { script in

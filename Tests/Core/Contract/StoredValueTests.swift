@@ -27,6 +27,8 @@ struct StoredValueTests {
         let ownerID = OwnerID(number: 7)
         #expect(value("\(ownerID)") == .lock(ownerID, label: ""))
         #expect(value("\(ownerID) web-3 pid=7") == .lock(ownerID, label: "web-3 pid=7"))
+        let longest = String(repeating: "x", count: Limits.labelBytes)
+        #expect(value("\(ownerID) \(longest)y") == .lock(ownerID, label: longest + "…"))
         for text in ["", "foreign", "\(ownerID)x", "redlock:readers \(ownerID)", "redlock:permits x\n", "redlock:done"]
         {
             #expect(value(text) == .other([UInt8](text.utf8)), "\(text)")
@@ -50,4 +52,7 @@ struct StoredValueTests {
         let bytes = [UInt8]("another:permits 5".utf8)
         #expect(StoredValue(bytes) == .other(bytes))
     }
+
+    @Test("What a waiter wants is read back from its word", arguments: [Want.whole, .share, .permit(of: 3)])
+    func wants(want: Want) { #expect(Want(want.description) == want) }
 }

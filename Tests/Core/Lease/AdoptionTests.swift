@@ -43,6 +43,7 @@ struct AdoptionTests {
             script.advance(by: .seconds(9))
             let lock = script.adopt(ownerID, fencingToken: 42)
             #expect(script.unanswered(0).map(\.operation) == [.verb(.extend(milliseconds: 10_000))])
+            #expect(script.unanswered(0).first?.scriptMode == .source, "its only attempt has no time to load a script")
             script.serve(0)
             #expect(!isGranted(lock, script))
             script.serve(1)
@@ -119,9 +120,12 @@ struct AdoptionTests {
         play { script in
             let lock = held(script)
             script.release(lock)
-            script.detach(lock)
-            serve(script)
-            script.detach(lock)
+            for _ in 1...2 {
+                guard case .answer(.detached(lock, wasHeld: false))? = script.handle(.detach(lock)).first else {
+                    return script.complain("no answer")
+                }
+                serve(script)
+            }
             #expect(script.told.contains(.released(lock)))
         }
     }
@@ -132,7 +136,7 @@ struct AdoptionTests {
             let ownerID = try detached(script)
             let lock = script.adopt(ownerID)
             script.shutdown()
-            #expect(refusal(of: lock, script)?.reason == .shutDown)
+            #expect([lock, script.adopt(ownerID)].map { refusal(of: $0, script)?.reason } == [.shutDown, .shutDown])
             #expect(!script.operations(0).contains(.verb(.release())))
         }
     }

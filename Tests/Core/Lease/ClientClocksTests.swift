@@ -1,3 +1,4 @@
+import RedlockNodeModel
 import RedlockTestSupport
 import Testing
 
@@ -53,14 +54,14 @@ struct ClientClocksTests {
         }
     }
 
-    @Test("If a forward clock jump ends a lease, a request that arrives with the jump starts at once")
+    @Test("If a forward clock jump ends a lease, a request that arrives with the jump is not refused for it")
     func requestWithGain() {
         Self.play { script, lock in
             script.cancel(script.acquire(wait: .seconds(60)))
             for node in 1...2 { script.disconnect(node) }
             script.wallLead = script.wallLead! + .seconds(20)
-            let next = script.acquire(wait: .seconds(60))
-            #expect(!script.machine(of: lock).isHeld && script.machine(of: next).attempt.number == 1)
+            let next = script.acquire()
+            #expect(!script.machine(of: lock).isHeld && script.refusal(of: next) == nil)
             script.cancel(next)
         }
     }
@@ -89,6 +90,40 @@ struct ClientClocksTests {
                 return script.complain("not extended")
             }
             #expect(end > script.now + .milliseconds(8_890))
+        }
+    }
+
+    @Test("A gain of exactly the validity leaves none, but a renewal can still save the lease")
+    func wholeValidity() {
+        Self.play { script, _ in
+            Self.gain(script, .milliseconds(8_898))
+            script.run()
+            #expect(script.losses == [])
+        }
+    }
+
+    @Test("A gain does not renew a lease that is lost")
+    func lostLease() {
+        Self.play { script, _ in
+            script.advance(by: .seconds(8))
+            Self.gain(script, .milliseconds(100))
+            #expect(script.unconfirmedLeases.isEmpty && script.unanswered(0).isEmpty)
+        }
+    }
+
+    @Test(
+        "After a gain, a holder reclaims only once the renewal that checks its lease has been decided",
+        arguments: [nil, Answer.granted, .error("BUSY")])
+    func reclaim(answer: Answer?) {
+        Self.play { script, _ in
+            Self.gain(script, .seconds(1))
+            if let answer { script.reply(0..<3, answer) }
+            // The renewal stays open if the other nodes do not answer it.
+            script.disconnect(0)
+            script[server: 0] = Script.Server(name: "restarted")
+            script.awaitDial(0)
+            script.connected(0)
+            #expect(script.sent(0).contains(where: \.isRepair) == (answer != nil))
         }
     }
 

@@ -91,6 +91,28 @@ struct KeptKeyTests {
         }
     }
 
+    @Test("A minimum hold that cannot be kept still waits for the vote that shows a loss")
+    func takenOnEvenNumber() {
+        play(nodes: 4) { script in
+            let lock = hold(script)
+            script.release(lock)
+            script.reply(0..<4, .refused())
+            #expect(script.foundGone == [lock])
+        }
+    }
+
+    @Test(
+        "A lease that nobody refers to is released only if it is lost, or if its minimum hold outlasts its keys",
+        arguments: [(1, false, false), (3_600, false, true), (1, true, true)] as [(Int64, Bool, Bool)])
+    func dropped(seconds: Int64, isLost: Bool, isReleased: Bool) {
+        play { script in
+            let lock = hold(script, atLeast: .seconds(seconds))
+            if isLost { script.advance(by: .seconds(9)) }
+            script.handle(.drop(lock))
+            #expect(script.sent(0).last?.isRelease == isReleased)
+        }
+    }
+
     /// A letter for each node: a long lock with one of two owner IDs, a short one, a foreign key, no key, or `-` for no answer.
     private func keys(_ letters: String) -> [KeyReport?] {
         let values: [Character: StoredValue] = [
@@ -159,23 +181,6 @@ struct KeptKeyTests {
         }
     }
 
-    @Test("A permit that this process has released is tried first by one request")
-    func releasedPermit() {
-        play(nodes: 1) { script in
-            let lock = script.acquire(mode: .permit(0, of: 256))
-            script.reply(0, .granted)
-            let permit = script.session(of: lock).request.mode
-            script.release(lock)
-            script.reply(0, .granted)
-            let modes = (0..<2).map { _ in
-                let next = script.acquire(mode: .permit(0, of: 256))
-                script.reply(0, .granted)
-                return script.session(of: next).request.mode
-            }
-            #expect(modes[0] == permit && modes[1] != permit)
-        }
-    }
-
     @Test("A minimum hold that is delivered after a reconnect expires at the same time as on the other nodes")
     func owed() {
         play { script in
@@ -186,6 +191,7 @@ struct KeptKeyTests {
             script.advance(by: .milliseconds(700))
             script.connected(2)
             #expect(script.operations(2).last == .verb(.release(keeping: .lock(milliseconds: 3_599_300))))
+            #expect(script.sent(2).last?.scriptMode == .source)
         }
     }
 }

@@ -164,6 +164,15 @@ struct LossTests {
         }
     }
 
+    @Test("A key that was deleted on a quorum is reported as a loss, and not also as an early expiry")
+    func deletedKey() {
+        play(nodes: 1) { script in
+            script.extend(script.hold())
+            script.reply(0, .missing)
+            #expect(script.losses == [.taken] && script.earlyExpiries == [])
+        }
+    }
+
     @Test("A loss is reported once")
     func reportedOnce() {
         play(nodes: 1) { script in

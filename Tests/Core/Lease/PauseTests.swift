@@ -54,6 +54,17 @@ struct PauseTests {
         }
     }
 
+    @Test("A loss has no votes of a renewal that began before the pause")
+    func renewalBeforePause() {
+        play { script in
+            script.extend(script.hold())
+            script.reply(0, .granted)
+            script.pause(for: .seconds(10))
+            script.timer()
+            #expect(loss(script)?.votes == .counts((.pending, 3)))
+        }
+    }
+
     @Test("A loss has the votes that were sent after the pause")
     func votesAfterPause() {
         play(nodes: 3) { script in
@@ -228,6 +239,16 @@ struct PauseTests {
         }
     }
 
+    @Test("A refusal because of a holder keeps its votes, and does not name a pause")
+    func heldAfterPause() {
+        play(nodes: 1) { script in
+            script.acquire(attempts: 1)
+            script.pause(for: .seconds(2))
+            script.refuse(0)
+            #expect(refusal(script) == Refusal(reason: .heldByAnother, attempts: 1, votes: [.heldByAnother]))
+        }
+    }
+
     @Test("If replies are missing after a pause, the refusal names the pause")
     func missingReplies() {
         play(nodes: 3) { script in
@@ -256,9 +277,11 @@ struct PauseTests {
     @Test("A loss by maximum hold does not name a pause")
     func unrelatedLoss() {
         play(nodes: 1) { script in
-            _ = script.hold(ttl: .seconds(100), maximumHold: .seconds(50))
-            script.pause(for: .seconds(45))
-            script.timer()
+            let lock = script.hold(ttl: .seconds(100), maximumHold: .seconds(50))
+            script.pause(for: .seconds(44))
+            script.extend(lock)
+            script.reply(0, .error("BUSY"))
+            script.advance(by: .seconds(1))
             #expect(loss(script)?.reason == .maximumHold)
             #expect(loss(script)?.pause == nil)
         }

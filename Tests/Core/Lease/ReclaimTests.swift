@@ -87,12 +87,67 @@ struct ReclaimTests {
         }
     }
 
-    @Test("A lease that does not renew itself is reclaimed for the time that it has left")
-    func plainLease() {
+    @Test("A lease that has lapsed during its renewal is not reclaimed, although its key would still exist")
+    func lapsedDuringRenewal() {
+        QuarantineTests.play { script in
+            let lock = script.acquire(maximumHold: .seconds(5), workload: .job)
+            script.run(for: .milliseconds(4_200))
+            script.expireKeys(on: 0)
+            script[server: 0].record = nil
+            script.extend(lock)
+            script.pause(for: .seconds(1))
+            script.serve(0)
+            #expect(!script.hasKey(0))
+        }
+    }
+
+    @Test(
+        "A node that has missed renewals is reclaimed only if the key that it confirmed last would still exist",
+        arguments: [(5, true), (10, false)] as [(Int64, Bool)])
+    func missedRenewals(seconds: Int64, isReclaimed: Bool) {
+        play(nodes: 3, replicas: 0) { script, _ in
+            script.run(for: .seconds(20))
+            script[server: 2].isReplica = true
+            script.disconnect(2)
+            script.run(for: .seconds(seconds))
+            script.expireKeys(on: 2)
+            script[server: 2] = Script.Server(name: "restarted")
+            script.run(for: .seconds(2))
+            #expect(script.hasKey(2) == isReclaimed && !script.hasLoss)
+        }
+    }
+
+    @Test("A renewal that finds its key after a failover needs no reclaim")
+    func survivingKey() {
+        play(replicas: 0) { script, lock in
+            script.run(for: .milliseconds(200))
+            script[server: 0].isPromoted = true
+            script.extend(lock)
+            script.run()
+            #expect(!script.hasLoss && !script.sent(0).contains(where: \.isRepair))
+        }
+    }
+
+    @Test("A reclaim that succeeds is not repeated", arguments: [0, 600] as [Int64])
+    func once(delay: Int64) {
+        play(replicas: 0) { script, _ in
+            script.expireKeys(on: 0)
+            script.revealLoss()
+            script.advance(by: .milliseconds(delay))
+            script.run(for: .seconds(1))
+            #expect(script.sent(0).count { $0.isRepair || $0.isExtension } == 1)
+        }
+    }
+
+    @Test(
+        "A lease that does not renew itself is reclaimed for the time that it has left", arguments: [false, true])
+    func plainLease(failsOnce: Bool) {
         QuarantineTests.play { script in
             script.acquire()
-            script.run(for: .seconds(4))
-            script.replace(0)
+            script.run(for: .seconds(3))
+            script.expireKeys(on: 0)
+            script.revealLoss()
+            if failsOnce { script.reply(0, .error("BUSY")) }
             script.run(for: .seconds(5))
             #expect(script.hasKey(0))
             script.run(for: .seconds(1))
@@ -131,6 +186,17 @@ struct ReclaimTests {
             #expect(script.hasLoss == !hasQuorum)
             script.run(for: .seconds(5))
             #expect(script.hasKey(0) == hasQuorum)
+        }
+    }
+
+    @Test("A holder that is too late for a node which it needs is told at once")
+    func neededNode() {
+        QuarantineTests.play(nodes: 3) { script in
+            script[server: 2].isReplica = true
+            script.acquire()
+            script.run()
+            script.replace(0, by: Script.Server(name: "b", record: "b 2 empty 0"))
+            #expect(script.losses == [.notReclaimed])
         }
     }
 

@@ -174,6 +174,74 @@ struct RepairTests {
         }
     }
 
+    @Test("Repairs resume once an extension has succeeded again")
+    func afterFailedExtension() {
+        play { script in
+            let lock = script.hold()
+            for answer in [Answer.error("BUSY"), .granted] {
+                script.extend(lock)
+                script.reply(0...1, answer)
+                script.reply(2, .missing)
+            }
+            script.advance(by: .seconds(1))
+            #expect(repairs(script, 2).count == 1)
+        }
+    }
+
+    @Test("A node that is still down at its first repair gets a later one")
+    func secondTry() {
+        play(nodes: 5, connected: false) { script in
+            _ = holdWithoutNode4(script)
+            script.advance(by: .seconds(1))
+            script.connected(4)
+            script.advance(by: .seconds(2))
+            #expect(repairs(script, 4).count == 1)
+        }
+    }
+
+    @Test("A late vote does not postpone the repair of another node")
+    func notPostponed() {
+        play(nodes: 5) { script in
+            script.acquire()
+            script.reply(0..<3, .granted)
+            script.refuse(3)
+            script.advance(by: .milliseconds(749))
+            script.reply(4, .granted)
+            script.advance(by: .milliseconds(251))
+            #expect(repairs(script, 3).count == 1)
+        }
+    }
+
+    @Test("After an extension by a shorter TTL, a repaired key still lasts as long as the lease")
+    func shorterExtension() {
+        play { script in
+            script.extend(script.hold(), ttl: .seconds(2))
+            script.reply(0...1, .granted)
+            script.reply(2, .missing)
+            script.advance(by: .seconds(1))
+            #expect(repairs(script, 2).map { $0 > 9_000 } == [true])
+        }
+    }
+
+    @Test("A repair does not wait for a confirmation of its server")
+    func unconfirmedServer() {
+        play { script in
+            script[server: 2].replicas = .lagging
+            script.refusesConfirmations = true
+            script.disconnect(2)
+            script.acquire(ttl: .seconds(60))
+            script.reply(0...1, .granted)
+            script.awaitDial(2)
+            script.connected(2)
+            for _ in 1...10 {
+                script.advance(by: .milliseconds(400))
+                if !script.unanswered(2).isEmpty { script.refuse(2) }
+            }
+            script.run(for: .seconds(4))
+            #expect(script.hasKey(2))
+        }
+    }
+
     @Test("A repair does not count as a vote for an extension")
     func noVote() {
         play(nodes: 5) { script in
@@ -270,9 +338,9 @@ struct RepairTests {
             let lock = script.acquire()
             script.reply(0..<2, .granted)
             for _ in 0..<extensions {
+                script.reply(2, .granted)
                 script.extend(lock)
                 script.reply(0..<2, .granted)
-                script.reply(2, .granted)
             }
             script.advance(by: .seconds(1))
             #expect(repairs(script, 2) == [])

@@ -139,4 +139,16 @@ struct LimitsTests {
         }
         #expect(order == [0, 1, 2])
     }
+
+    @Test("An index is retired after its last generation, so that no lock ID comes twice")
+    func lastGeneration() {
+        var table = LockTable()
+        table.lastGeneration = 1
+        let indices = (1...3).map { _ in
+            let lock = table.newLock()!
+            table.giveBack(lock)
+            return lock.index
+        }
+        #expect(indices == [0, 0, 1])
+    }
 }

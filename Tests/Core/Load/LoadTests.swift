@@ -40,6 +40,26 @@ struct LoadTests {
         }
     }
 
+    @Test("A stalled node fails no new attempt at once if it is full, or if others wait", arguments: [1, 4])
+    func joinsBacklog(limit: Int) {
+        play(nodes: 1, { $0.inFlightLimit = limit...limit }) { script in
+            for key in 0..<(limit == 1 ? 1 : 5) { script.acquire("\(key)") }
+            script.advance(by: script.policy.nodeTimeout)
+            for _ in 0..<limit / 2 { script.reply(0, .granted) }
+            #expect(script.refusal(of: script.acquire("new", attempts: 1)) == nil)
+        }
+    }
+
+    @Test("An attempt does not wait for a full minority, although the other nodes are still connecting")
+    func fullMinority() {
+        play(connected: false, { $0.inFlightLimit = 2...2 }) { script in
+            script.connected(2)
+            script.fill(2, with: .verb(.release()), times: 1)
+            for key in ["a", "b"] { script.acquire(key) }
+            #expect(names(script.sent(2)) == ["a", "b"])
+        }
+    }
+
     @Test(
         "The backlog waits until a stalled node has answered all timed-out votes, even if it has capacity"
     )
@@ -205,6 +225,9 @@ struct LoadTests {
         #expect(inFlightLimit.size == 3)
         inFlightLimit.recordStall()
         #expect(inFlightLimit.size == 2)
+        inFlightLimit.reset()
+        inFlightLimit.recordAnswer(after: .milliseconds(400))
+        #expect(inFlightLimit.size == 3, "the next connection may lead to a more distant server")
     }
 
     @Test("A stall halves the in-flight limit once, however many commands time out")
@@ -269,6 +292,21 @@ struct LoadTests {
         }
     }
 
+    @Test("A renewal that only checks the keys of a plain lease gains no validity by waiting")
+    func extraRenewal() {
+        play(nodes: 1, narrow) { script in
+            script.wallLead = .zero
+            let lock = hold("a", ttl: 10, script)
+            let end = script.now + .milliseconds(9_898)
+            script.adminRequest(.trialWrite)
+            script.wallLead = .seconds(1)
+            script.timer()
+            script.advance(by: .milliseconds(50))
+            script.serve(0)
+            #expect(script.takeAnswers().last == .extended(lock, until: end, []))
+        }
+    }
+
     @Test("An extension that a caller asked for gains no validity by waiting")
     func extensionByHand() {
         play(nodes: 1, narrow) { script in
@@ -329,6 +367,15 @@ struct LoadTests {
             let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.overloaded)])
             #expect(script.takeAnswers() == locks.map { .refused($0, refusal) })
             #expect(overloads(script) == 1)
+        }
+    }
+
+    @Test("A request is not refused for the pace of an earlier backlog")
+    func earlierPace() {
+        play(nodes: 1, narrow) { script in
+            crowd(granting: 30, script)
+            for key in 0..<30 { script.acquire("new \(key)") }
+            #expect(script.takeAnswers().isEmpty)
         }
     }
 
@@ -429,6 +476,7 @@ struct LoadTests {
             #expect(instants.prefix(Limits.inFlightLimit.lowerBound).allSatisfy { $0 == regular })
             #expect(instants.allSatisfy { script.now < $0 && $0 <= regular })
             #expect(Set(instants).count == 5)
+            #expect(script.machine(of: hold("plain", script)).lease.nextRenewal == .distantFuture)
         }
 
     }
@@ -487,16 +535,9 @@ struct LoadTests {
         }
     }
 
-    @Test("Each backlog begins with an extension, and reports its own overload")
+    @Test("Each backlog reports its own overload")
     func secondBacklog() {
         play(nodes: 1, narrow) { script in
-            let lease = hold("lease", script)
-            for round in 1...2 {
-                for key in ["sent", "new"] { script.acquire("\(key) \(round)") }
-                script.extend(lease)
-                script.serve(0)
-                #expect(names(script.sent(0)).suffix(2) == ["lease", "new \(round)"])
-            }
             for round in 1...2 {
                 for key in ["late", "refused"] { script.acquire("\(key) \(round)") }
                 script.advance(by: .seconds(2))
@@ -527,6 +568,9 @@ struct LoadTests {
             script.acquire("new")
             for lease in leases.dropFirst(4) { script.extend(lease) }
             #expect(script.unanswered(0).dropFirst(4).map(\.isExtension) == [true, true, true, true])
+            script.run()
+            for lease in leases.dropFirst(4) { script.extend(lease) }
+            #expect(script.unanswered(0).count == 4, "answered releases make no room")
         }
     }
 }

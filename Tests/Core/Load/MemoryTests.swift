@@ -14,7 +14,10 @@ struct MemoryTests {
                 script.serve(0)
                 script.advance(by: .seconds(1))
                 script.release(lost)
+                script.cancel(script.acquire("permit \(round)", mode: .permit(0, of: 2)))
                 script.cancel(script.acquire("cancelled \(round)"))
+                script.disconnect(0)
+                script.run(for: .seconds(60))
                 script.serve(0)
                 let waiter = script.acquire(wait: .seconds(60), names: ["one \(round)", "other \(round)"])
                 script.refuse(0)
@@ -25,6 +28,30 @@ struct MemoryTests {
                 return Heap(of: script.engine).entries
             }
             #expect(kept[2] == kept[1])
+        }
+    }
+
+    @Test("A lease keeps nothing of its earlier renewals")
+    func renewals() {
+        play { script in
+            let lock = script.acquire(autoRenew: true)
+            script.run(for: .seconds(100))
+            #expect(Heap(of: script.session(of: lock).keys).largestBuffer < 10)
+        }
+    }
+
+    @Test("A lease that is detached before its acquire has reached a node leaves nothing behind")
+    func unsentAcquire() {
+        play(connected: false, checks: .scripted) { script in
+            for node in 0...1 { script.connected(node) }
+            script[server: 2].replicas = .lagging
+            let before = Heap(of: script.engine.nodes).entries
+            let lock = script.acquire()
+            for node in 0...1 { script.serve(node) }
+            script.detach(lock)
+            script.disconnect(2)
+            script.run(for: .seconds(10))
+            #expect(script.isGranted() && Heap(of: script.engine.nodes).entries == before)
         }
     }
 
@@ -57,7 +84,7 @@ struct MemoryTests {
 
 /// What a value keeps on the heap, found by reflection.
 private struct Heap {
-    /// The entries of all dictionaries.
+    /// The entries of all dictionaries and sets.
     private(set) var entries = 0
     /// The largest capacity of a collection, in elements.
     private(set) var largestBuffer = 0
@@ -67,7 +94,7 @@ private struct Heap {
 
     private mutating func visit(_ value: Any) {
         let mirror = Mirror(reflecting: value)
-        if mirror.displayStyle == .dictionary { entries += mirror.children.count }
+        if mirror.displayStyle == .dictionary || mirror.displayStyle == .set { entries += mirror.children.count }
         if let array = value as? any Buffer { largestBuffer = max(largestBuffer, array.capacity) }
         if value is Contention { contentions += 1 }
         for child in mirror.children { visit(child.value) }

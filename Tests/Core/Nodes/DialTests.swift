@@ -23,11 +23,13 @@ struct DialTests {
 
     @Test("The first dial that answers becomes the connection, and ends the others", arguments: 0..<3)
     func firstAnswer(position: Int) {
-        play(nodes: 1, connected: false) { script in
+        play(nodes: 1, connected: false, checks: .scripted) { script in
             script.advance(by: .seconds(5))
             let dials = script.openDials(0)
-            for dial in [dials[position]] + dials { script.handle(.connected(node: 0, dial, script.handshake(of: 0))) }
-            #expect(script.isUp(0) && script.connection(0) == dials[position] && script.openDials(0).isEmpty)
+            for dial in [dials[position]] + dials {
+                script.handle(.connected(node: 0, dial, script.handshake(of: 0)))
+                #expect(script.isUp(0) && script.connection(0) == dials[position] && script.openDials(0).isEmpty)
+            }
         }
     }
 
@@ -71,6 +73,45 @@ struct DialTests {
             #expect(script.isUp(0))
             script.advance(by: .milliseconds(1))
             #expect(!script.isUp(0))
+        }
+    }
+
+    @Test("A dial stays open for a connect timeout of more than 30 s")
+    func longTimeout() {
+        play(nodes: 1, connected: false, { $0.connectTimeout = .seconds(60) }) { script in
+            script.advance(by: .seconds(59))
+            #expect(script.openDials(0).map(\.number) == [1])
+        }
+    }
+
+    @Test("A holder does not dial etcd beside a healthy connection, even if its answers are still unread")
+    func etcd() {
+        play(nodes: 1, stores: [.etcd]) { script in
+            let lock = script.hold(ttl: .seconds(600))
+            script.advance(by: .seconds(60))
+            script.extend(lock)
+            let receivedUntil = script.now
+            script.pause(for: .seconds(10))
+            script.handle(.timer(receivedUntil: receivedUntil))
+            #expect(script.confirmations == 0 && script.openDials(0).isEmpty)
+        }
+    }
+
+    @Test(
+        "A dial replaces the connection if it shows another name or record. A name that was hidden is no difference",
+        arguments: [
+            (NodeFacts("a"), NodeFacts(name: "copy", incarnation: "a"), true),
+            (NodeFacts("a"), NodeFacts(name: "a", incarnation: "a", clock: .zero), true),
+            (NodeFacts(clock: .zero, record: "a 1 empty 0"), NodeFacts("a"), false),
+        ])
+    func otherServer(first: NodeFacts, second: NodeFacts, isReplaced: Bool) {
+        play(nodes: 1, connected: false, checks: .scripted) { script in
+            script.connected(0, .server(first))
+            script.run(for: .seconds(20))
+            let connection = script.connection(0)
+            script.acquire()
+            script.answerConfirmation(0, .server(second))
+            #expect((script.connection(0) != connection) == isReplaced)
         }
     }
 

@@ -44,9 +44,10 @@ struct FirstConnectionTests {
         play(nodes: 1, connected: false) {
             $0.inFlightLimit = 1...1
         } script: { script in
-            let locks = ["a", "b"].map { script.acquire($0) }
-            script.advance(by: .milliseconds(900))
+            let locks = ["a", "b"].map { script.acquire($0, attempts: 1) }
+            script.advance(by: .milliseconds(1_900))
             script.connected(0)
+            script.advance(by: .milliseconds(200))
             for _ in locks { script.serve(0) }
             #expect(script.takeAnswers().count { if case .granted = $0 { true } else { false } } == 2)
         }

@@ -27,11 +27,25 @@ struct NodeCheckTests {
     func noChecks() {
         play(nodes: 1, checks: .scripted) { script in
             script.run(for: .seconds(60))
+            script.timer()
             #expect(script.operations(0) == [.ask(.clock)])
             script.acquire()
             script.run()
             script.advance(by: .seconds(4))
             #expect(script.unanswered(0).map(\.operation) == [.ask(.clock), .ask(.identity)])
+        }
+    }
+
+    @Test("Without the clock watch, the clock is read only for the order of waiters, and at most once a second")
+    func clockForOrder() {
+        play(nodes: 1, checks: .scripted, { $0.watchesClocks = false }) { script in
+            let holder = script.acquire()
+            script.run(for: .seconds(2))
+            #expect(!script.operations(0).contains(.ask(.clock)))
+            for _ in 1...3 { script.acquire(wait: .seconds(60)) }
+            script.run()
+            script.release(holder)
+            #expect(script.operations(0).count { $0 == .ask(.clock) } == 1 && script.lastAcquire?.entry?.order != .last)
         }
     }
 

@@ -253,6 +253,15 @@ struct ConnectionTests {
         }
     }
 
+    @Test("A node that has become read-only is disconnected, but not by an admin request", arguments: [false, true])
+    func readOnly(isAdmin: Bool) {
+        play(nodes: 1) { script in
+            if isAdmin { script.adminRequest(.trialWrite) } else { script.acquire() }
+            script.reply(0, .error("READONLY"))
+            #expect(script.isUp(0) == isAdmin)
+        }
+    }
+
     @Test("Requests wait only for the first dial of a node")
     func onlyFirstDial() {
         play(nodes: 1, connected: false) { script in
@@ -301,6 +310,18 @@ struct ConnectionTests {
             #expect(!script.isUp(0))
         }
     }
+
+    @Test("A node is not silent while this process has not written its command")
+    func longLateWrite() {
+        play(nodes: 1) { script in
+            let start = script.now
+            script.adminRequest(.trialWrite)
+            script.pause(for: script.policy.silenceTimeout)
+            script.wroteLate(since: start)
+            script.timer()
+            #expect(script.isUp(0))
+        }
+    }
 }
 
 // MARK: - Reports of an outage
@@ -329,7 +350,7 @@ struct OutageTests {
             fail(script, "closed")
             let dials = script.dials(0)
             for _ in 1...10 {
-                fail(script, "refused")
+                fail(script, "refused", kind: .refused)
                 fail(script, "no route")
             }
             #expect(script.dials(0) == dials + 20, "it is dialled all the time")

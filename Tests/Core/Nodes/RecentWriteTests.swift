@@ -47,13 +47,38 @@ struct RecentWriteTests {
         }
     }
 
-    @Test("If the replica is still connected, a shutdown does not wait for a failover")
-    func prompt() {
+    @Test("If the replica is still connected, a shutdown does not wait for a failover", arguments: [false, true])
+    func prompt(isReleasedFirst: Bool) {
         play { script, lock in
-            script.release(lock)
+            if isReleasedFirst { script.release(lock) }
             script.run()
             script.shutdown()
             script.run(for: Nanoseconds(1))
+            script.release(lock)
+            script.run(for: Nanoseconds(1))
+            #expect(script.isClosed)
+        }
+    }
+
+    @Test("A shutdown delivers a recent release to a successor that it has yet to connect to")
+    func disconnected() {
+        play { script, lock in
+            script.release(lock)
+            script.reply(0, .released)
+            script.disconnect(0)
+            script[server: 0] = Script.Server(name: "replica")
+            script.shutdown()
+            script.run(for: .seconds(1))
+            #expect(!script.hasKey(0))
+        }
+    }
+
+    @Test("With the quarantine off, a shutdown does not wait for the replica")
+    func quarantineOff() {
+        QuarantineTests.play({ $0.quarantines = false }) { script in
+            script[server: 0].replicas = .init(following: 1)
+            #expect(script.isGranted())
+            script.shutdown()
             #expect(script.isClosed)
         }
     }
@@ -76,14 +101,16 @@ struct RecentWriteTests {
         }
     }
 
-    @Test("A record that was written long before the loss of data is not sent again")
-    func oldRecord() {
-        play { script, _ in
+    @Test("A record that was written long before the loss of data is not sent again", arguments: [false, true])
+    func oldRecord(isHolding: Bool) {
+        play { script, lock in
+            if !isHolding { script.release(lock) }
             let value = VersionedValue(version: 3, text: "failed")
             let write = Command(.write(value, milliseconds: nil), key: [1], ownerID: .anonymous)
             _ = script.adminRequest(.send([write]))
             script.run(for: Outbox.longestReplicationLag + .seconds(1))
-            script[server: 0] = Script.Server(name: "replica")
+            // Only a holder notices a loss on its open connection.
+            if isHolding { script[server: 0].record = nil } else { script.replace(0) }
             script.run(for: .seconds(2))
             #expect(script.sent(0).count { $0.operation == write.operation } == 1)
         }

@@ -1,3 +1,4 @@
+import RedlockNodeModel
 import RedlockTestSupport
 import Testing
 
@@ -21,6 +22,26 @@ struct ReleaseRetryTests {
                 script.reply(0, error)
             }
             #expect(script.nextDeadline == .distantFuture)
+        }
+    }
+
+    @Test("A release that the user has no permission for is not repeated")
+    func denied() {
+        play(nodes: 1) { script in
+            script.release(script.hold())
+            script.reply(0, .error("NOPERM"))
+            #expect(script.nextDeadline == .distantFuture)
+        }
+    }
+
+    @Test("A repeat waits until a stalled node has caught up")
+    func stalled() {
+        play(nodes: 1) { script in
+            script.release(script.hold())
+            script.reply(0, error)
+            script.adminRequest(.trialWrite)
+            script.advance(by: .seconds(2))
+            #expect(script.sent(0).count(where: \.isRelease) == 1)
         }
     }
 
@@ -55,6 +76,37 @@ struct ReleaseRetryTests {
         }
     }
 
+    @Test("A release is repeated if a repair was unanswered on an old connection")
+    func lateRepair() {
+        play { script in
+            let lock = script.acquire()
+            script.refuse(2)
+            script.run()
+            while script.unanswered(2).isEmpty { script.advance(to: script.nextDeadline) }
+            let repair = script.unanswered(2)[0]
+            script.disconnect(2)
+            script.release(lock)
+            script.run(for: .milliseconds(100))
+            _ = script.execute(repair, on: 2)
+            script.run(for: .seconds(1))
+            #expect(!script.hasKey(2))
+        }
+    }
+
+    @Test("An outbox remembers a limited number of unanswered acquires", arguments: [0, 1])
+    func owners(excess: Int) {
+        let context = Context(now: Instant(nanoseconds: 0), policy: Policy(nodes: 1))
+        func write(_ verb: Verb, of owner: Int) -> Outbox.Write {
+            Outbox.Write(Command(.verb(verb), key: [1], ownerID: OwnerID(number: UInt64(owner))))
+        }
+        var outbox = Outbox()
+        for owner in 0..<Outbox.capacity + excess {
+            _ = outbox.keepUnanswered(PendingCommand(write(.acquire(milliseconds: 1), of: owner), at: context))
+        }
+        _ = outbox.keep(write(.release(), of: 0), answeredBy: .missing, at: context)
+        #expect(outbox.owedReleases == 1 - excess)
+    }
+
     @Test("A shutdown waits for two repeats, unless the other nodes are a quorum", arguments: [1, 3])
     func shutdown(nodes: Int) {
         play(nodes: nodes) { script in
@@ -85,6 +137,17 @@ struct ReleaseRetryTests {
         }
         #expect(kept(beside: Outbox.capacity - 3) == [Outbox.capacity - 3, 2, 1])
         #expect(kept(beside: Outbox.capacity - 1) == [Outbox.capacity - 1, 1, 0])
+    }
+
+    @Test("An old write is forgotten when a later one is answered, even if no probe succeeds")
+    func oldWrite() {
+        let release = Outbox.Write(Command(.verb(.release()), key: [1], ownerID: OwnerID(number: 1)))
+        var outbox = Outbox()
+        for seconds: Int64 in [0, 1, 11] {
+            let context = Context(now: Instant(nanoseconds: 0) + .seconds(seconds), policy: Policy(nodes: 1))
+            _ = outbox.keep(release, answeredBy: .released, at: context)
+        }
+        #expect(outbox.takeAnswered().count == 2)
     }
 
     @Test("A repeat does not touch the wait queue, in which its request may have another place by then")

@@ -70,13 +70,68 @@ struct SlowConfirmationTests {
         }
     }
 
-    @Test("A confirmation that is denied counts as a denial of the node")
-    func denied() {
+    enum Sequel: CaseIterable {
+        case probe, probeWithEvidence, dial
+    }
+
+    @Test(
+        "A denied confirmation counts as a denial of the node until the server is confirmed", arguments: Sequel.allCases
+    )
+    func denied(sequel: Sequel) {
         play { script in
-            script.acquire()
+            script.acquire(attempts: 1)
             script.serve(0)
             script.refuseConfirmation(0, kind: .denied)
-            #expect(script.engine.nodes.denying(at: script.now + Denial.grace) == NodeSet(0))
+            #expect(script.engine.nodes.denying(at: script.now).isEmpty, "the node has accepted this client before")
+            if sequel == .probeWithEvidence { script[server: 0].replicas = .init(following: 1) }
+            script.advance(by: sequel == .dial ? script.policy.dialPause : script.policy.probeInterval)
+            script.acquire()
+            if sequel == .dial { script.answerConfirmation(0) } else { script.serve(0) }
+            #expect(script.engine.nodes.denying(at: script.now + Denial.grace).isEmpty == (sequel != .probe))
+        }
+    }
+
+    @Test("A denied dial that no vote waits for is no denial of the node")
+    func deniedWithoutVote() {
+        play { script in
+            script.acquire()
+            script.run(for: .seconds(1))
+            script.advance(by: .milliseconds(500))
+            script.refuseConfirmation(0, kind: .denied)
+            #expect(script.engine.nodes.denying(at: script.now + Denial.grace).isEmpty)
+        }
+    }
+
+    @Test("A request without a wait survives a failed confirmation")
+    func failedOnce() {
+        play { script in
+            let lock = script.acquire()
+            script.serve(0)
+            script.refuseConfirmation(0)
+            script.run(for: .seconds(1))
+            #expect(script.isGranted(lock))
+        }
+    }
+
+    @Test("An attempt that was sent is released, although a later one still waits for a confirmation")
+    func partlySent() {
+        play({ $0.connectTimeout = .seconds(10) }) { script in
+            let first = script.acquire("a")
+            script.serve(0)
+            script.pause(for: .milliseconds(2_600))
+            script.acquire("b")
+            script.answerConfirmation(0)
+            script.cancel(first)
+            #expect(script.sent(0).filter { $0.verb != nil }.map(\.isRelease) == [false, true])
+        }
+    }
+
+    @Test("A node that denies an acquire and then accepts one no longer counts as denying")
+    func deniedThenAccepted() {
+        RedlockCoreTests.play(nodes: 1) { script in
+            script.acquire()
+            script.reply(0, .failed(.denied, "NOPERM"))
+            #expect(script.isGranted() && script.engine.nodes.denying(at: script.now).isEmpty)
         }
     }
 

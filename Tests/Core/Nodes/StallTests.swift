@@ -37,6 +37,32 @@ struct StallTests {
         }
     }
 
+    @Test("A command that waits behind a stall is late, also on a later connection")
+    func lateInQueue() {
+        play(nodes: 1) { script in
+            for count in [2, 1] {
+                script.adminRequest(read)
+                script.advance(by: script.policy.nodeTimeout)
+                let requests = (1...count).map { _ in script.adminRequest(read) }
+                script.advance(by: script.policy.patience)
+                #expect(requests.allSatisfy { script.answers($0)?[0].failure == .timedOut })
+                script.disconnect(0)
+                script.run(for: .seconds(1))
+            }
+            #expect(script.reportCount("stalled") == 2)
+        }
+    }
+
+    @Test("A node that answers late is not reported as answering again")
+    func stillSlow() {
+        play(nodes: 1) { script in
+            script.adminRequest(read)
+            script.advance(by: .seconds(6))
+            script.serve(0)
+            #expect(script.reportCount("answersAgain") == 0)
+        }
+    }
+
     @Test("After a stall, a probe goes out before the commands that have waited")
     func probeAfterStall() {
         play(nodes: 1, checks: .scripted) { script in
@@ -140,16 +166,16 @@ struct StallTests {
         }
     }
 
-    @Test("Reclaims do not wait for the in-flight limit to grow")
-    func reclaimsBeyondLimit() {
-        play(nodes: 1) { script in
+    @Test("Reclaims do not wait for the in-flight limit to grow, up to its greatest size", arguments: [80, 2_048])
+    func reclaimsBeyondLimit(greatest: Int) {
+        play(nodes: 1, { $0.inFlightLimit = 64...greatest }) { script in
             for name in 0..<100 {
                 script.acquire("\(name)")
                 script.serve(0)
             }
             script[server: 0].record = nil
             script.advance(by: script.policy.probeInterval)
-            #expect(script.unanswered(0).count == 100)
+            #expect(script.unanswered(0).count == min(greatest, 100))
         }
     }
 

@@ -731,6 +731,7 @@ extension Script {
         case .awaitVotes:
             awaitsVotes = true
         case .closed:
+            awaitsVotes = false
             closedCount += 1
             told.append(.closed)
         }

@@ -44,6 +44,9 @@ extension Script {
         told.contains { if case .granted(lock, _) = $0 { true } else { false } }
     }
 
+    /// How many reports are of this case, such as `vote`.
+    func reportCount(_ name: String) -> Int { reports.count { "\($0)".prefix { $0 != "(" } == name } }
+
     /// The refusal of the last attempt, final or not.
     var lastRefusal: Refusal? {
         for case .refused(_, let refusal, _, _) in reports.reversed() { return refusal }

@@ -249,6 +249,17 @@ struct AliasTests {
         }
     }
 
+    @Test("reconnects to a server that does not identify itself do not prolong an alias")
+    func unknownLater() {
+        Self.play { script in
+            for _ in 1...2 {
+                Self.reconnect(script, 0, .server(NodeFacts()))
+                script.advance(by: Self.recovery / 2)
+            }
+            #expect(script.isResponsive(1))
+        }
+    }
+
     @Test("the vote moves to a server's third name if the first two now point to other servers")
     func thirdName() {
         Self.play(aliases: false) { script in

@@ -52,13 +52,39 @@ final class NodeTrustTests {
         #expect(jobsWait == nil && trust.memory.changeSeenAt == .distantPast)
     }
 
-    @Test("The quarantine begins again while the node has not replaced its stale record")
-    func staleRecord() {
+    @Test(
+        "A new connection counts as a loss of data if neither an incarnation nor a record can be compared",
+        arguments: [
+            (NodeFacts(incarnation: "a"), NodeFacts()), (NodeFacts(), NodeFacts(incarnation: "a")),
+            (NodeFacts(clock: .zero, record: "a 1 empty 0"), NodeFacts()), (NodeFacts(), NodeFacts(clock: .zero)),
+        ])
+    func incomparable(before: NodeFacts, after: NodeFacts) {
+        for facts in [before, after] {
+            advance(seconds: 100)
+            show("a", record: nil, isHandshake: true) { $0 = facts }
+        }
+        #expect(jobsWait == .seconds(36))
+    }
+
+    @Test("A record that was stored and becomes unreadable begins no second quarantine")
+    func storedRecord() throws {
+        show("a", record: nil)
+        show("a", record: record(of: "a", id: try #require(trust.memory.proposedID), age: 0))
+        advance(seconds: 3)
+        show("a", record: nil) { $0.clock = nil }
+        #expect(jobsWait == nil)
+    }
+
+    @Test(
+        "The quarantine begins again while the node keeps a stale record, unless this user may not replace it",
+        arguments: [false, true])
+    func staleRecord(isDenied: Bool) {
         let stale = record(of: "earlier")
         show("a", record: stale)
+        inBatch { trust.recordWriteError("no", isDenied: isDenied, into: &$0) }
         advance(seconds: 1)
         show("a", record: stale)
-        #expect(jobsWait == .seconds(36))
+        #expect(jobsWait == .seconds(isDenied ? 35 : 36) && quarantineReports == 1)
     }
 
     @Test("A record lengthens the quarantine only if another client wrote it, and only once", arguments: [false, true])
@@ -102,6 +128,7 @@ final class NodeTrustTests {
         inBatch { trust.recordWriteError("no", isDenied: isDenied, into: &$0) }
         #expect(grantsCountFrom == (isDenied ? now + .seconds(3) : .distantFuture))
         #expect(isDenied ? vote().isQuarantined : vote() == .failed(.errorReply("no")))
+        #expect(vote(for: .refused()) == .heldByAnother && vote(to: .extend(milliseconds: 1)) == .granted)
         // The next probe decides whether the quarantine begins again.
         advance(seconds: 3)
         #expect(grantsCountFrom <= now && (vote() == .granted) == isDenied)
@@ -156,5 +183,13 @@ final class NodeTrustTests {
         #expect(isCovered(after: 2_500) && !isCovered(after: 2_501))
         #expect(trust.confirmation.due(overdueAt: .distantFuture, policy: policy) == now + .seconds(11))
         #expect(trust.hasReplicas == (replicas > 0))
+    }
+
+    @Test("A probe confirms no server that Sentinels may be replacing", arguments: [false, true])
+    func sentinels(mayBeReplaced: Bool) {
+        trust.confirmation.confirm(at: now)
+        advance(seconds: 5)
+        show("a", record: record(of: "a")) { $0.mayBeReplaced = mayBeReplaced }
+        #expect(trust.isConfirmed(at: now, policy: policy) != mayBeReplaced)
     }
 }

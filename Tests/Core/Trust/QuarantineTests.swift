@@ -41,6 +41,7 @@ struct QuarantineTests {
             (Script.Server(name: "new"), 3, 3), (Script.Server(name: nil), 3, 3),
             (Script.Server(name: "restarted", record: "a 1 empty 0"), 3, 36),
             (Script.Server(name: "a", isPromoted: true, record: "a 1 empty 0"), 3, 36),
+            (Script.Server(name: nil, record: NodeRecord.deposed.description), 3, 36),
             (Script.Server(name: "a", record: "restored"), 36, 36),
             (Script.Server(name: "a", record: "a 1 empty 0"), 0, 0),
         ] as [(Script.Server, Int64, Int64)])
@@ -99,9 +100,35 @@ struct QuarantineTests {
         }
     }
 
-    @Test("No attempt outlasts the quarantine", arguments: [(2_967, true), (2_968, false)] as [(Int64, Bool)])
-    func slowAttempt(milliseconds: Int64, isGranted: Bool) {
+    @Test("A job with the default TTL has the configured times, however short they are")
+    func defaultTTL() {
+        let times = QuarantineTimes(short: .seconds(1), long: .seconds(2))
+        #expect(times.raised(for: Workload.job.outlasting(Settings.defaultTTL)) == times)
+    }
+
+    @Test(
+        "The doctor sees what a new client's job waits for: the quarantine, then the recovery",
+        arguments: [(2, .dataLoss(.firstUse)), (3, .recovering), (36, nil)] as [(Int64, Quarantine.Reason?)])
+    func firstSight(age: Int64, reason: Quarantine.Reason?) {
+        let facts = NodeFacts(name: "a", incarnation: "a", clock: .seconds(age), record: "a 1 first-use 0")
+        let found = Quarantine.atFirstSight(of: facts, at: Instant(nanoseconds: 0), policy: Policy(nodes: 1))
+        #expect(found?.reason == reason)
+    }
+
+    @Test("Health shows no quorum during a long quarantine")
+    func health() {
         Self.play { script in
+            script[server: 0].record = "restored"
+            script.run()
+            #expect(!script.engine.health(at: script.now).hasQuorum)
+        }
+    }
+
+    @Test(
+        "No attempt outlasts the quarantine, unless that is off",
+        arguments: [(2_967, true, true), (2_968, true, false), (2_968, false, true)] as [(Int64, Bool, Bool)])
+    func slowAttempt(milliseconds: Int64, quarantines: Bool, isGranted: Bool) {
+        Self.play({ $0.quarantines = quarantines }) { script in
             script.run()
             let lock = script.acquire()
             script.pause(for: .milliseconds(milliseconds))
@@ -123,6 +150,21 @@ struct QuarantineTests {
             script.serve(1)
             script.serve(2)
             #expect(script.session(of: lock).keys.key(on: 0) == nil)
+        }
+    }
+
+    @Test("A refusal still counts after its node has lost its data")
+    func keptRefusal() {
+        Self.play(nodes: 3) { script in
+            script.run()
+            let lock = script.acquire(attempts: 1)
+            script.refuse(0)
+            script.disconnect(0)
+            script[server: 0] = Script.Server(name: "next")
+            script.advance(by: .milliseconds(10))
+            script.connected(0)
+            script.refuse(1)
+            #expect(script.refusal(of: lock)?.votes == [.heldByAnother, .heldByAnother, .pending])
         }
     }
 
@@ -174,6 +216,16 @@ struct QuarantineTests {
         Self.play { script in
             script.run(for: .seconds(30))
             script.replace(0, by: Script.Server(name: "b", record: "b 1 empty 0"))
+            #expect(script.quarantineLeft == Self.length)
+        }
+    }
+
+    @Test("On etcd, a record from before the last probe does not prevent a quarantine")
+    func otherEtcd() {
+        RedlockCoreTests.play(nodes: 1, stores: [.etcd]) { script in
+            script.run(for: .seconds(30))
+            #expect(script.isGranted())
+            script.replace(0, by: Script.Server(name: "b", record: "b 1 empty 1700000010000"))
             #expect(script.quarantineLeft == Self.length)
         }
     }
@@ -245,6 +297,17 @@ struct QuarantineTests {
             let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.unreachable(reason))])
             #expect(script.takeAnswers() == [.refused(lock, refusal)] && script.sent(0).isEmpty)
             #expect(script.reports.count { if case .disconnected(0, reason, _) = $0 { true } else { false } } == 1)
+            #expect(script.engine.nodes.denying(at: script.now).isEmpty == isReplica, "a replica may be promoted")
+        }
+    }
+
+    @Test("A user who cannot detect restarts is denied, unless the quarantine is off", arguments: [false, true])
+    func missingPermission(quarantines: Bool) {
+        Self.play({ $0.quarantines = quarantines }) { script in
+            var facts = NodeFacts()
+            facts.missingPermission = "+info"
+            script.connected(0, .server(facts))
+            #expect(script.isUp(0) != quarantines && script.engine.nodes.denying(at: script.now).isEmpty != quarantines)
         }
     }
 

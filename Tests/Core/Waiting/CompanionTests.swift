@@ -28,7 +28,7 @@ struct CompanionTests {
     func writer() {
         play(nodes: 1) { script in
             for mode in [Mode.shared, .exclusive, .shared] { request(3, mode, script) }
-            #expect(asked(script).map(\.mode) == [.shared, .shared, .shared])
+            #expect(asked(script).map(\.mode) == [.shared, .shared, .shared] && script.reportCount("queued") == 6)
             for _ in 1...3 { script.reply(0, .granted) }
             #expect(asked(script).map(\.mode) == [.exclusive])
         }
@@ -140,6 +140,44 @@ struct CompanionTests {
             script.reply(0, .granted)
             request(1, .shared, script)
             #expect(script.wasGranted(readers[1]) && asked(script).isEmpty)
+            script.advance(by: .milliseconds(1))
+            script.acquire(mode: .shared)
+            script.advance(by: .zero)
+            #expect(asked(script).count == 1, "the first reader asks again for one that cannot wait")
+        }
+    }
+
+    @Test("While a later request searches for a permit, the refusal of the first still answers one that cannot wait")
+    func searchBehindRefusal() {
+        play(nodes: 1) { script in
+            request(2, .permit(0, of: 16), script)
+            for answer in [held, oneOf16Taken] { script.reply(0, answer) }
+            #expect(script.refusal(of: script.acquire(mode: .permit(0, of: 16)))?.reason == .heldByAnother)
+        }
+    }
+
+    @Test(
+        "The refusal of a later request neither answers a request for more permits, nor lets it ask ahead of its turn",
+        arguments: [0, 5] as [Int64])
+    func refusalBehindSearch(wait: Int64) {
+        play(nodes: 1) { script in
+            request(1, .permit(0, of: 16), script)
+            script.acquire(wait: .seconds(wait), mode: .permit(0, of: 16))
+            let overdue = script.acquire(mode: .permit(0, of: 32))
+            for answer in [oneOf16Taken, held] { script.reply(0, answer) }
+            #expect(script.refusal(of: overdue) == nil && asked(script).count == 1)
+        }
+    }
+
+    @Test("A reader that becomes the first during its attempt takes a place in the node's queue at once")
+    func newHead() {
+        play(nodes: 1) { script in
+            request(2, .shared, script)
+            script.refuseAll { _ in held }
+            awaitAttempt(script)
+            script.reply(0, .granted)
+            script.refuseAll { _ in held }
+            #expect(asked(script).map { $0.entry?.leavesQueue } == [false])
         }
     }
 

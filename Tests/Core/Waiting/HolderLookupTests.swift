@@ -1,3 +1,4 @@
+import RedlockNodeModel
 import RedlockTestSupport
 import Testing
 
@@ -57,6 +58,67 @@ struct HolderLookupTests {
             let lock = script.acquire()
             script.run(for: .seconds(1))
             #expect(script.refusal(of: lock)?.reason == (owners == [1, 1] ? .heldByAnother : nil))
+        }
+    }
+
+    @Test("While only a quarantine is in its way, a request looks for a holder once a second")
+    func rate() {
+        play { script in
+            script.acquire(workload: .job)
+            script.run(for: .milliseconds(5_500))
+            #expect(script.operations(0).count { $0 == .ask(.key) } == 6)
+        }
+    }
+
+    @Test("The answers to different lookups do not add up to a quorum")
+    func earlierLookup() {
+        play(nodes: 3) { script in
+            reclaim(on: 0, in: script)
+            let lock = script.acquire(workload: .job)
+            script.run()
+            script.expireKeys(on: 0)
+            reclaim(on: 1, in: script)
+            script.run(for: .seconds(2))
+            #expect(script.refusal(of: lock) == nil)
+        }
+    }
+
+    /// Node 0 is in quarantine, and a request's first attempt has got this answer from the other nodes.
+    private func playMinority(answer: Answer, script: (Script, LockID) -> Void) {
+        RedlockCoreTests.play { stage in
+            stage.replace(0)
+            let lock = stage.acquire(wait: .seconds(1))
+            stage.reply(1...2, answer)
+            script(stage, lock)
+        }
+    }
+
+    @Test("A request that a holder has refused looks nothing up")
+    func refusedByHolder() {
+        playMinority(answer: .refused()) { script, _ in #expect(!script.operations(0).contains(.ask(.key))) }
+    }
+
+    @Test("Keys on nodes that are not quarantined show no holder, because they may be those of a failed attempt")
+    func withoutQuarantinedNode() {
+        playMinority(answer: .error("BUSY")) { script, lock in
+            for node in 1...2 { reclaim(on: node, in: script) }
+            script.pause(for: .seconds(1))
+            for node in 0...2 { script.serve(node) }
+            #expect(script.refusal(of: lock) == nil)
+        }
+    }
+
+    @Test("An answer to a lookup does not take away a lock that was granted meanwhile")
+    func afterGrant() {
+        playMinority(answer: .error("BUSY")) { script, lock in
+            for node in 0...1 { reclaim(on: node, in: script) }
+            for node in 1...2 { script.serve(node) }
+            script.expireKeys(on: 1)
+            script.advance(by: .milliseconds(200))
+            for node in 1...2 { script.serve(node) }
+            script.pause(for: .seconds(1))
+            script.serve(0)
+            #expect(script.wasGranted(lock) && script.refusal(of: lock) == nil)
         }
     }
 

@@ -87,6 +87,45 @@ struct InterruptionTests {
         }
     }
 
+    @Test("A new process waits for a server that is still loading")
+    func loading() {
+        QuarantineTests.play { script in
+            let lock = script.acquire()
+            script.disconnect(0, kind: .notReady)
+            script.run(for: .seconds(1))
+            #expect(script.wasGranted(lock))
+        }
+    }
+
+    @Test("A request does not wait for a node that denies this client")
+    func denied() {
+        play { script in
+            script.disconnect(0, kind: .denied)
+            #expect(script.refusal(of: script.acquire())?.reason == .unavailable)
+        }
+    }
+
+    @Test("A request does not wait for a quarantine whose end would bring no quorum")
+    func hopelessQuarantine() {
+        play(nodes: 2) { script in
+            stayDown(script, for: .seconds(10))
+            script[server: 0].isReplica = true
+            script.replace(1)
+            #expect(script.refusal(of: script.acquire())?.reason == .unavailable)
+        }
+    }
+
+    @Test("A recovery gives a request no more time in an outage")
+    func recovery() {
+        play { script in
+            script.replace(0)
+            script.run(for: .seconds(4))
+            let lock = script.acquire()
+            stayDown(script, for: .seconds(5))
+            #expect(script.refusal(of: lock)?.reason == .unavailable)
+        }
+    }
+
     @Test(
         "Time spent waiting for a quarantine does not count against a request's wait limit",
         arguments: [0, 1_000] as [Int64])

@@ -215,10 +215,11 @@ struct OneContenderTests {
         }
     }
 
-    @Test("A resource without contention is forgotten at its release")
+    @Test("A resource that no other process has wanted is forgotten at its release")
     func noContention() {
         play(nodes: 3) { script in
             let lock = script.hold()
+            script.cancel(script.acquire(wait: .seconds(1)))
             #expect(script.engine.requests.waiting.counts.all == 1)
             script.release(lock)
             #expect(script.engine.requests.waiting.counts.all == 0)

@@ -51,14 +51,12 @@ struct RetryTests {
         #expect(pauses.count > 15)
     }
 
-    @Test("Without jitter, the pause equals the retry delay")
-    func noJitter() {
-        play(nodes: 1) {
-            $0.retryJitter = .zero
-        } script: { script in
-            script.acquire(wait: .seconds(10))
-            script.reply(0, .error("OOM"))
-            #expect(announced(script) == script.now + .milliseconds(100))
+    @Test("Even without a retry delay, the timer begins the attempts in an outage, so that they use no stack")
+    func noDelay() {
+        play(nodes: 1, { ($0.retryDelay, $0.retryJitter) = (.zero, .zero) }) { script in
+            script.disconnect(0)
+            let lock = script.acquire(attempts: 3)
+            #expect(script.refusal(of: lock) == nil)
         }
     }
 

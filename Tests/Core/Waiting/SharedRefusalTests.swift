@@ -1,3 +1,4 @@
+import RedlockNodeModel
 import RedlockTestSupport
 import Testing
 
@@ -38,6 +39,28 @@ struct SharedRefusalTests {
             serve(script)
             #expect(locks.allSatisfy { script.refusal(of: $0)?.reason == .heldByAnother })
             #expect(script.asked[0] == 3, "the plain SET is repeated to find the holder")
+        }
+    }
+
+    @Test("An outage answers every kind of request")
+    func outage() {
+        play(nodes: 1) { script in
+            script.acquire()
+            let reader = script.acquire(mode: .shared)
+            script.reply(0, .error("OOM"))
+            #expect(script.refusal(of: reader)?.reason == .unavailable && script.asked[0] == 1)
+        }
+    }
+
+    @Test("A writer that makes its last attempt keeps no reader out")
+    func lastAttempt() {
+        play(nodes: 1) { script in
+            script.acquire(wait: .milliseconds(100))
+            serve(script)
+            script.advance(by: .milliseconds(100))
+            let reader = script.acquire(mode: .shared)
+            serve(script, granting: [.shared])
+            #expect(script.isGranted(reader))
         }
     }
 

@@ -82,6 +82,7 @@ struct WaitingTests {
             for _ in 1...2 { script.refuseAll { $0 == 0 ? .granted : .refused(milliseconds: 60_000) } }
             let before = script.asked
             script.tell(0)
+            script.tell(0, .turn(script.lastAcquire?.entry?.order ?? .last))
             #expect(script.asked == before)
         }
     }
@@ -139,14 +140,65 @@ struct WaitingTests {
         }
     }
 
-    @Test("A reader that is granted leaves the queue of a node that has refused it")
-    func readerLeaves() {
-        waiting(mode: .shared) { script, lock in
+    @Test(
+        "A reader that is granted leaves the queue of a node that has refused it. A writer does so with its release",
+        arguments: [Mode.shared, .exclusive], [0, 2])
+    func readerLeaves(mode: Mode, refusing: Int) {
+        waiting(mode: mode) { script, lock in
             script.tell(0)
+            script.refuseAll { $0 == refusing ? .refused(.waiter, milliseconds: 9, ahead: 1) : .granted }
+            #expect(script.isGranted(lock) && script.sent(1).last?.isAcquire == true)
+            #expect(script.hasLeftQueue(of: refusing) == (mode == .shared))
+        }
+    }
+
+    @Test(
+        "A lease that leaves its keys behind leaves the queue of a node that has refused it", arguments: [false, true])
+    func keptKey(isDetached: Bool) {
+        play { script in
+            let lock = script.acquire(wait: .seconds(60), minimumHold: .seconds(60))
+            script.refuseAll()
             script.refuseAll { $0 == 2 ? .refused(.waiter, milliseconds: 9, ahead: 1) : .granted }
-            #expect(script.isGranted(lock) && script.sent(2).last?.entry?.milliseconds == 0)
-            #expect(
-                script.sent(2).last?.ownerID != script.lastAcquire?.ownerID && script.sent(0).last?.isAcquire == true)
+            script.beginWork(lock)
+            if isDetached { script.detach(lock) } else { script.release(lock) }
+            #expect(script.hasLeftQueue(of: 2) && !script.hasLeftQueue(of: 0))
+        }
+    }
+
+    @Test("After the nodes' clocks were set back, a waiter gives up its old place for a new one")
+    func clocksSetBack() {
+        waiting { script, _ in
+            let order = script.lastAcquire?.entry?.order
+            for node in 0..<3 { script.setClock(node, by: .seconds(-60)) }
+            script.advance(by: .seconds(1))
+            for _ in 1...2 {
+                script.tell(0)
+                for _ in 1...2 { script.refuseAll() }
+            }
+            #expect(script.hasLeftQueue(of: 0) && script.lastAcquire?.entry?.order != order)
+        }
+    }
+
+    @Test("After an idle time, a request takes its place by a fresh reading of the clocks, in a second attempt at once")
+    func staleClocks() {
+        play(nodes: 1) { script in
+            script.advance(by: .seconds(60))
+            script.acquire(wait: .seconds(60), mode: .shared)
+            script.refuseAll()
+            #expect(script.sent(0).filter(\.isAcquire).map { $0.entry?.order != .last } == [false, true])
+        }
+    }
+
+    @Test("An attempt that takes a place loads its script, unless it is the first of a process without contention")
+    func scripts() {
+        play(nodes: 1) { script in
+            script.acquire("a", wait: .seconds(60), mode: .shared)
+            script.refuseAll { _ in .error("BUSY") }
+            #expect(!script.isBeingListenedTo(0), "an outage is no reason to subscribe")
+            script.advance(by: .milliseconds(200))
+            script.refuseAll()
+            script.acquire("b", wait: .seconds(60), mode: .shared)
+            #expect(script.sent(0).filter(\.isAcquire).map(\.scriptMode) == [.digest, .loaded, .loaded])
         }
     }
 
@@ -162,19 +214,20 @@ struct WaitingTests {
         }
     }
 
-    @Test("A request that does not wait repeats split votes, and then fails as unavailable")
+    @Test("A request that does not wait repeats split votes, and then fails as unavailable, like those behind it")
     func splitVotes() {
         play { script in
             let lock = script.acquire()
+            let queued = script.acquire()
             while script.refusal(of: lock) == nil {
                 script.refuseAll {
                     $0 == 0 ? .granted : .refused(milliseconds: 60_000, owner: OwnerID(number: UInt64($0)))
                 }
                 script.advance(by: .milliseconds(5))
             }
-            #expect(
-                script.refusal(of: lock)?.reason == .unavailable
-                    && script.refusal(of: lock)?.attempts == Int(Limits.splitVotes))
+            let refusals = [lock, queued].compactMap(script.refusal)
+            #expect(refusals.map(\.attempts) == [Int(Limits.splitVotes), 0])
+            #expect(refusals.allSatisfy { $0.reason == .unavailable && $0.isSplit })
         }
     }
 
@@ -190,6 +243,17 @@ struct WaitingTests {
         }
     }
 
+    @Test(
+        "One node does not make a held lock reserved or foreign",
+        arguments: [Answer.refused(.waiter, milliseconds: 900), .refused(milliseconds: 900, owner: .foreign)])
+    func minorityObstacle(answer: Answer) {
+        play { script in
+            let lock = script.acquire(mode: .shared)
+            script.refuseAll { $0 == 0 ? answer : .refused(milliseconds: 60_000, owner: OwnerID(number: 7)) }
+            #expect(script.refusal(of: lock)?.isReserved == false && script.refusal(of: lock)?.isForeign == false)
+        }
+    }
+
     @Test("A request for a permit retries with a permit that most nodes report as free")
     func freePermit() {
         play { script in
@@ -198,6 +262,39 @@ struct WaitingTests {
                 .refused(.permitTaken(free: (0..<200).map { $0 == 7 || $0 == node }), milliseconds: 60_000)
             }
             #expect(script.asked[0] == 2 && script.lastAcquire?.mode == .permit(7, of: 200))
+        }
+    }
+
+    @Test("A permit that cannot be free on a quorum is not worth another attempt")
+    func hopelessPermit() {
+        play(nodes: 5) { script in
+            script.disconnect(4)
+            let lock = script.acquire(mode: .permit(0, of: 2))
+            for node in 0...3 {
+                script.reply(node, .refused(.permitTaken(free: [node == 0, false]), milliseconds: 900))
+            }
+            #expect(script.refusal(of: lock)?.attempts == 1)
+        }
+        play(nodes: 6, lists: [NodeSet(first: 3), NodeSet(first: 6).subtracting(NodeSet(first: 3))]) { script in
+            let lock = script.acquire(mode: .permit(0, of: 2))
+            script.reply(0...1, .refused(.permitTaken(free: [false, false]), milliseconds: 900))
+            #expect(script.refusal(of: lock)?.attempts == 1)
+        }
+    }
+
+    @Test("A permit that was held in an earlier search is tried again")
+    func newSearch() throws {
+        try play(nodes: 1) { script in
+            func refuse(free: (Int) -> Bool) {
+                script.refuseAll { _ in .refused(.permitTaken(free: (0..<200).map(free)), milliseconds: 9_000) }
+            }
+            script.acquire(wait: .seconds(60), mode: .permit(0, of: 200))
+            guard case .permit(let first, _) = try #require(script.lastAcquire?.mode) else { return }
+            refuse { $0 != first }
+            for _ in 1...2 { refuse { _ in false } }
+            while script.unanswered(0).isEmpty { script.advance(to: script.nextDeadline) }
+            refuse { $0 == first }
+            #expect(script.lastAcquire?.mode == .permit(first, of: 200))
         }
     }
 
@@ -238,16 +335,34 @@ struct WaitingTests {
         arguments: [true, false])
     func pauseForOthers(hasQueues: Bool) {
         play(nodes: 1, stores: [hasQueues ? .redis : .postgreSQL]) { script in
-            let locks = (1...3).map { _ in script.acquire(wait: .seconds(60)) }
-            script.run()
+            let locks = (1...4).map { _ in script.acquire(wait: .seconds(60)) }
+            let handsOverAtOnce = zip([0, 1_000, 200] as [Int64], 0...).map { milliseconds, holder in
+                script.run(for: .milliseconds(milliseconds))
+                script.release(locks[holder])
+                script.run()
+                return script.isGranted(locks[holder + 1])
+            }
+            #expect(handsOverAtOnce == [true, hasQueues, true])
+        }
+    }
+
+    @Test("The pause for other processes applies neither after a refusal, nor to a request whose wait is over")
+    func noPauseForOthers() {
+        play(nodes: 1, stores: [.postgreSQL]) { script in
+            let locks = (1...2).map { _ in script.acquire(wait: .seconds(60)) }
+            for _ in 1...3 { script.refuseAll() }
+            while !script.isGranted(locks[0]) { script.run(for: .milliseconds(100)) }
             script.release(locks[0])
-            script.run(for: .seconds(1))
-            #expect(script.isGranted(locks[1]))
-            script.release(locks[1])
             script.run()
-            #expect(script.isGranted(locks[2]) == hasQueues)
-            script.run(for: .milliseconds(200))
-            #expect(script.isGranted(locks[2]))
+            #expect(script.isGranted(locks[1]))
+        }
+        play(nodes: 1, stores: [.postgreSQL]) { script in
+            let first = script.acquire(wait: .seconds(60))
+            let overdue = script.acquire()
+            script.advance(by: .seconds(1))
+            script.cancel(first)
+            script.run()
+            #expect(script.isGranted(overdue))
         }
     }
 
@@ -370,6 +485,34 @@ struct WaitingTests {
         }
     }
 
+    @Test("A subscription connection stays open for a waiter that comes while it is unused")
+    func reusedConnection() {
+        waiting { script, lock in
+            script.cancel(lock)
+            script.run(for: .seconds(2))
+            script.acquire(wait: .seconds(100_000))
+            for _ in 1...3 { script.refuseAll() }
+            let listener = script.listener(0)
+            script.advance(by: Limits.listenerLinger)
+            #expect(listener != nil && script.listener(0) == listener)
+        }
+    }
+
+    @Test("A late confirmation of a subscription that has ended wakes no other waiter")
+    func endedSubscription() {
+        play(nodes: 1) { script in
+            let first = script.acquire("a", wait: .seconds(60))
+            for _ in 1...3 { script.refuseAll() }
+            script.listening(0, confirming: false)
+            script.cancel(first)
+            script.run(for: Limits.contentionLinger)
+            script.acquire("b", wait: .seconds(60))
+            for _ in 1...3 { script.refuseAll() }
+            script.push(0, .subscribed)
+            #expect(script.unanswered(0).isEmpty)
+        }
+    }
+
     @Test("The source of the script is not sent for an attempt that has ended")
     func unknownScript() {
         waiting(nodes: 3) { script, _ in
@@ -385,7 +528,7 @@ struct WaitingTests {
 
     @Test(
         "A pub/sub payload that is not a waiter's queue ID, an owner ID or a known keyword is rejected",
-        arguments: ["", "x", "-1", "0x1", "released ", "Released"])
+        arguments: ["", "x", "-1", "1f", "0x1", "released ", "Released"])
     func invalidMessages(text: String) {
         #expect(Channel.Message([UInt8](text.utf8)) == nil)
     }
@@ -467,8 +610,33 @@ struct WaitingTests {
             }
             script.listening(0, confirming: false)
             let before = script.asked[0]
+            script.tell(0, .free)
+            #expect(script.asked[0] == before, "the other contenders release their keys too")
             script.tell(0, .turn(try #require(script.lastAcquire?.entry?.order)))
             #expect(script.asked[0] == before + 1)
         }
+    }
+
+    @Test("After split votes, an older refusal answers no queued request, and the pause is not cut short for one")
+    func overdueAfterSplit() {
+        waiting { script, _ in
+            script.tell(0)
+            for _ in 1...2 {
+                script.pause(for: .milliseconds(100))
+                script.refuseAll { .refused(milliseconds: 60_000, owner: OwnerID(number: UInt64($0))) }
+            }
+            let before = script.asked[0]
+            let lock = script.acquire()
+            script.advance(by: .zero)
+            #expect(script.refusal(of: lock) == nil && script.asked[0] == before)
+        }
+    }
+}
+
+extension Script {
+    /// Whether the node was sent a release that only takes a request out of its queue.
+    fileprivate func hasLeftQueue(of node: Int) -> Bool {
+        let owners = sent(node).filter(\.isAcquire).map(\.ownerID)
+        return sent(node).contains { $0.entry?.leavesQueue == true && !owners.contains($0.ownerID) }
     }
 }
