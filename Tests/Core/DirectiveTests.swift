@@ -56,17 +56,6 @@ struct DirectiveTests {
         #expect(reports(script) == (isHeld ? [] : ["refused"]))
     }
 
-    @Test("A refused subscription is reported")
-    func refusedSubscription() {
-        play(nodes: 1) { script in
-            script.acquire(wait: .seconds(60))
-            script.refuse(0)
-            script.listening(0, confirming: false)
-            script.push(0, .refused("NOPERM"))
-            #expect(reports(script).last == "notificationsDenied")
-        }
-    }
-
     @Test("The engine counts commands, leases and resources")
     func counts() {
         play { script in

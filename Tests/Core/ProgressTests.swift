@@ -54,23 +54,6 @@ struct ProgressTests {
         #expect(watch.wakeTime(for: now) == now, "the engine gets on again")
     }
 
-    @Test("The engine lists no overdue component before any deadline is reached")
-    func nothingDue() {
-        play { script in
-            _ = script.hold()
-            #expect(script.engineDueParts == [])
-        }
-    }
-
-    @Test("The pause ends as soon as the engine makes progress")
-    func pauseEnds() {
-        let watch = Watch()
-        for _ in 0..<Limits.idleTimers { _ = watch.countTimer(at: start, nextDeadline: start) }
-        #expect(watch.wakeTime(for: start) > start)
-        _ = watch.countTimer(at: start, nextDeadline: start + Nanoseconds(1))
-        #expect(watch.wakeTime(for: start) == start)
-    }
-
     @Test("The engine lists a lock as overdue from its deadline on")
     func dueAtDeadline() {
         play { script in

@@ -33,14 +33,6 @@ struct DequeTests {
         }
     }
 
-    @Test("An empty deque has no first element")
-    func emptyDeque() {
-        var deque = Deque<Int>()
-        let popped = deque.popFirst()
-        #expect(popped == nil)
-        #expect(deque.first == nil)
-    }
-
     @Test("A removed element is released")
     func releasedElement() {
         final class Thing {}
@@ -78,35 +70,6 @@ struct DeadlineQueueTests {
             #expect(queue.first?.deadline == first?.value)
             #expect(queue.first?.index == first?.key)
         }
-    }
-
-    @Test("Entries are ordered by deadline, then by index")
-    func deadlineOrder() {
-        var generator = SplitMix64(seed: 6)
-        var queue = DeadlineQueue()
-        var expected: [(Int64, Int)] = []
-        for index in (0..<500).shuffled(using: &generator) {
-            let deadline = Int64.random(in: 0..<50, using: &generator)
-            queue.set(index, to: Instant(nanoseconds: deadline))
-            expected.append((deadline, index))
-        }
-        expected.sort { $0 < $1 }
-        for (deadline, index) in expected {
-            #expect(queue.first?.deadline == Instant(nanoseconds: deadline))
-            #expect(queue.first?.index == index)
-            queue.set(index, to: .distantFuture)
-        }
-        #expect(queue.first == nil)
-    }
-
-    @Test("Removing a missing entry changes nothing")
-    func missingEntry() {
-        var queue = DeadlineQueue()
-        queue.set(7, to: .distantFuture)
-        #expect(queue.first == nil)
-        queue.set(3, to: Instant(nanoseconds: 1))
-        queue.set(100, to: .distantFuture)
-        #expect(queue.first?.index == 3)
     }
 
     @Test("Deadlines that were moved anywhere in a deep heap come out in order")

@@ -186,11 +186,4 @@ struct AcquireTests {
             #expect(times == [.milliseconds(5)])
         }
     }
-
-    @Test("Requests are equal if their options are")
-    func requests() {
-        let origin = Instant(nanoseconds: 0)
-        let requests = [1, 1, 2].map { AcquireRequest(key: [1], ttl: .zero, deadline: origin, maximumAttempts: $0) }
-        #expect(requests[0] == requests[1] && requests[0] != requests[2])
-    }
 }

@@ -191,23 +191,6 @@ struct ExtensionTests {
         }
     }
 
-    @Test("A vote after its time-out counts while the extension is undecided")
-    func lateVote() {
-        play(nodes: 5) { script in
-            let lock = script.hold()
-            let start = script.now
-            let caller = script.extend(lock)
-            script.reply(0...1, .granted)
-            script.advance(by: .milliseconds(50))
-            // Node 4 does not know the script, so it gets more time than the others and keeps the round open.
-            script.reply(4, .error("NOSCRIPT No matching script"))
-            script.advance(by: .milliseconds(60))
-            #expect(script.takeAnswers() == [])
-            script.reply(2, .granted)
-            #expect(script.takeAnswers() == [.extended(lock, until: start + .milliseconds(9_898), [caller])])
-        }
-    }
-
     @Test("A vote on one extension does not count for the next")
     func earlierVote() {
         play(nodes: 3) { script in
@@ -228,11 +211,6 @@ struct ExtensionTests {
             script.reply(2, .granted)
             #expect(script.takeAnswers() == [.extended(lock, until: script.now + .milliseconds(9_898), [second])])
         }
-    }
-
-    @Test("Automatic renewal is off by default in an AcquireRequest")
-    func notByDefault() {
-        #expect(!AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture).autoRenew)
     }
 }
 

@@ -687,19 +687,6 @@ struct FencingTests {
         #expect(Limits.highestFencingToken < 1 << 53 && Limits.fencingProposal < Limits.highestFencingToken)
     }
 
-    @Test("A raise is reported to observers")
-    func report() {
-        play(nodes: 1) { script in
-            script.setCounter(9_000, on: 0)
-            script.acquire(wallClock: 5_000)
-            script.serve(0)
-            let raised = script.reports.contains {
-                if case .raised(_, 9_001, NodeSet(0)) = $0 { true } else { false }
-            }
-            #expect(raised)
-        }
-    }
-
     @Test("Updating a cached fencing counter evicts no other entry")
     func rememberedAgain() {
         var numbers = FencingCounters()

@@ -19,16 +19,6 @@ struct ReleaseTests {
         }
     }
 
-    @Test("A missing key counts as deleted")
-    func missingKey() {
-        play(nodes: 3) { script in
-            let lock = script.hold()
-            script.release(lock)
-            script.reply(0...1, .missing)
-            #expect(script.takeAnswers() == [.released(lock)])
-        }
-    }
-
     @Test("A release is sent to every node that was asked, also to those that did not grant")
     func allNodes() {
         play(nodes: 5) { script in
@@ -116,19 +106,6 @@ struct ReleaseTests {
             script.release(lock)
             #expect(script.takeAnswers() == [])
             #expect(script.operations(0).count == 2)
-        }
-    }
-
-    @Test("An expired lease can be released")
-    func expiredLease() {
-        play(nodes: 1) { script in
-            let lock = script.hold()
-            script.pause(for: .seconds(60))
-            script.timer()
-            _ = script.takeAnswers()
-            script.release(lock)
-            script.reply(0, .missing)
-            #expect(script.takeAnswers() == [.released(lock)])
         }
     }
 

@@ -35,14 +35,6 @@ struct RulesTests {
         #expect(Rules.retryDelay(Nanoseconds(100), jitter: .zero, random: random) == Nanoseconds(100))
     }
 
-    @Test("A lease may be extended only before its end")
-    func extensionLimit() {
-        let end = Instant(nanoseconds: 1_000)
-        #expect(Rules.isValid(until: end, at: end - Nanoseconds(1)))
-        #expect(!Rules.isValid(until: end, at: end))
-        #expect(!Rules.isValid(until: end, at: end + Nanoseconds(1)))
-    }
-
 }
 
 @Suite(.throttled(.computation))

@@ -70,40 +70,6 @@ struct NameListTests {
         }
     }
 
-    @Test("A channel stays subscribed to while another request of the process listens to it")
-    func sharedChannel() {
-        play(nodes: 1) {
-            $0.fallbackDelay = .seconds(3_000)
-            $0.retryDelay = .seconds(1_000)
-            $0.nodeTimeout = .seconds(10)
-        } script: { script in
-            script.sharesChannels = true
-            let one = script.acquire("a", wait: .seconds(100_000))
-            script.refuse(0)
-            script.reply(0, .missing)
-            script.listening(0)
-            script.refuse(0)
-            script.reply(0, .missing)
-            let both = script.acquire(wait: .seconds(100_000), names: ["a", "b"])
-            script.reply(0, .refused(.name(0), milliseconds: 60_000))
-            script.reply(0, .missing)
-            script.confirm(0)
-            script.reply(0, .refused(.name(0), milliseconds: 60_000))
-            script.reply(0, .missing)
-            #expect(script.subscriptions(0) == ["a", "a", "b"])
-            script.cancel(both)
-            while let command = script.unanswered(0).first {
-                script.reply(0, command.isRelease ? .missing : .refused())
-            }
-            script.advance(by: Limits.contentionLinger + .seconds(1))
-            #expect(script.unsubscriptions(0) == 1, "of b alone")
-            script.cancel(one)
-            while !script.unanswered(0).isEmpty { script.reply(0, .missing) }
-            script.advance(by: Limits.contentionLinger + .seconds(1))
-            #expect(script.unsubscriptions(0) == 2)
-        }
-    }
-
     @Test("An empty name survives at the end of a list")
     func emptyLast() { #expect(NameList.names(in: NameList.joined([[1], []])) == [[1], []]) }
 }

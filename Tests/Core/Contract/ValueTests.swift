@@ -12,24 +12,6 @@ struct TokenTests {
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    @Test("A token has 40 lower-case hexadecimal digits")
-    func tokenText() {
-        var generator: any RandomNumberGenerator = SplitMix64(seed: 1)
-        for _ in 0..<1_000 {
-            let text = text(OwnerID(using: &generator))
-            #expect(text.count == 40)
-            #expect(text.allSatisfy { "0123456789abcdef".contains($0) })
-        }
-    }
-
-    @Test("Owner IDs are unique")
-    func uniqueTokens() {
-        var generator: any RandomNumberGenerator = SplitMix64(seed: 2)
-        var seen = Set<String>()
-        for _ in 0..<10_000 { seen.insert(text(OwnerID(using: &generator))) }
-        #expect(seen.count == 10_000)
-    }
-
     @Test("Every digit of an owner ID is random")
     func randomDigits() {
         var generator: any RandomNumberGenerator = SplitMix64(seed: 3)

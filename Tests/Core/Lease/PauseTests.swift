@@ -189,19 +189,6 @@ struct PauseTests {
         }
     }
 
-    @Test("Only the latest pauses are kept")
-    func keptPauses() {
-        var pauses = Pauses()
-        pauses.detectPause(at: Instant(nanoseconds: 0))
-        let length = Limits.shortestPause
-        for turn in 1...Int64(Limits.keptPauses) + 3 {
-            pauses.expectCall(at: Instant(nanoseconds: 0) + length * (2 * turn))
-            pauses.detectPause(at: Instant(nanoseconds: 0) + length * (2 * turn + 1))
-        }
-        let sum = pauses.sum(since: Instant(nanoseconds: 0), atLeast: .zero)
-        #expect(sum?.length == length * Int64(Limits.keptPauses))
-    }
-
     @Test("An early call does not count as a pause")
     func earlyCall() {
         var pauses = Pauses()

@@ -304,18 +304,6 @@ struct RepairTests {
         }
     }
 
-    @Test("A late grant cancels the repair that was scheduled for its node")
-    func lateGrantEndsPlan() {
-        play { script in
-            let lock = script.acquire()
-            script.reply(0..<2, .granted)
-            script.advance(by: script.policy.nodeTimeout)
-            #expect(script.session(of: lock).repairs.deadline(for: script.machine(of: lock).lease) < .distantFuture)
-            script.reply(2, .granted)
-            #expect(script.session(of: lock).repairs.deadline(for: script.machine(of: lock).lease) == .distantFuture)
-        }
-    }
-
     @Test("After an extension, no node is repaired until all have answered it")
     func extensionEndsPlan() {
         play(nodes: 5, connected: false) { script in

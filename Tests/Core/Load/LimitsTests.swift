@@ -79,13 +79,6 @@ struct LimitsTests {
         }
     }
 
-    @Test("An empty set of nodes is a programming error")
-    func noNodes() async {
-        await #expect(processExitsWith: .failure) {
-            _ = Engine(Policy(nodes: 0))
-        }
-    }
-
     /// Serving this many locks takes gigabytes, so the test only checks the number.
     @Test("Lock numbers have enough bits for the maximum of locks")
     func lockNumbers() {

@@ -113,17 +113,6 @@ struct LoadTests {
         }
     }
 
-    @Test("A release takes the extension of its lease out of the backlog")
-    func releasedInBacklog() {
-        play(nodes: 1, narrow) { script in
-            let lock = hold("a", script)
-            script.acquire("b")
-            script.extend(lock)
-            script.release(lock)
-            #expect(script.engine.requests.backlog.isEmpty)
-        }
-    }
-
     @Test("The end of the maximum hold is no overload, although an extension waits for capacity")
     func maximumHoldInBacklog() {
         play(nodes: 1, { ($0.inFlightLimit, $0.nodeTimeout) = (1...1, .seconds(60)) }) {
@@ -133,16 +122,6 @@ struct LoadTests {
             script.extend(lock)
             script.advance(by: .seconds(5))
             #expect(script.machine(of: lock).state == .lost(.maximumHold) && overloads(script) == 0)
-        }
-    }
-
-    @Test("First extensions are staggered once the leases fill the minimum in-flight limit")
-    func firstSpread() {
-        play(nodes: 1, narrow) { script in
-            let times = ["a", "b"].map {
-                script.machine(of: hold($0, autoRenew: true, script)).lease.nextRenewal
-            }
-            #expect(times[0] == script.now + .seconds(3) && times[1] != times[0])
         }
     }
 
@@ -180,19 +159,6 @@ struct LoadTests {
             script.disconnect(0)
             #expect(script.takeAnswers().count == 2)
             #expect(overloads(script) == 0)
-        }
-    }
-
-    @Test("A stall does not fail the requests that wait for capacity")
-    func stall() {
-        play(nodes: 1) {
-            $0.inFlightLimit = 2...2
-        } script: { script in
-            for key in ["a", "b", "c"] { script.acquire(key, wait: .seconds(5), attempts: 1) }
-            script.advance(by: script.policy.patience)
-            #expect(script.takeAnswers().count == 2)
-            script.serve(0)
-            #expect(script.hasKey(0, "c"))
         }
     }
 

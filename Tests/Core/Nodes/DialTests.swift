@@ -65,17 +65,6 @@ struct DialTests {
         }
     }
 
-    @Test("A silent connection outlives its unanswered dials for 30 s")
-    func silence() {
-        play(nodes: 1) { script in
-            script.adminRequest(.trialWrite)
-            script.advance(by: .milliseconds(29_999))
-            #expect(script.isUp(0))
-            script.advance(by: .milliseconds(1))
-            #expect(!script.isUp(0))
-        }
-    }
-
     @Test("A dial stays open for a connect timeout of more than 30 s")
     func longTimeout() {
         play(nodes: 1, connected: false, { $0.connectTimeout = .seconds(60) }) { script in

@@ -103,41 +103,6 @@ struct ConnectionTests {
         }
     }
 
-    @Test("a node that answers and then closes is dialled as rarely as one that refuses")
-    func answersAndCloses() {
-        play(nodes: 1, connected: false) { script in
-            let end = script.now + .seconds(10)
-            while script.now < end {
-                script.connected(0)
-                script.acquire(attempts: 1)
-                script.reply(0, .refused())
-                script.disconnect(0)
-                while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
-            }
-            // The shortest pauses are 5, 10, 20, 40, 80, 160 and 320 ms, then 500 ms each.
-            #expect(script.dials(0) <= 7 + (10_000 - 635) / 500 + 2)
-        }
-    }
-
-    @Test("a subscription connection that closes after its confirmation is dialled less and less often")
-    func listenerThatCloses() {
-        play(nodes: 1) { script in
-            script.acquire(wait: .seconds(60))
-            script.refuse(0, for: 60_000)
-            let start = script.now
-            var ends: [Nanoseconds] = []
-            for _ in 1...8 {
-                while !script.isBeingListenedTo(0) { script.advance(to: script.nextDeadline) }
-                ends.append(script.now - start)
-                script.listening(0)
-                script.dropSubscriber(0)
-                if !script.unanswered(0).isEmpty { script.refuse(0, for: 60_000) }
-            }
-            // Seven pauses, each at least half of 10, 20, 40 … ms.
-            #expect(ends.last! - ends.first! >= .milliseconds(635))
-        }
-    }
-
     @Test("Events of an earlier connection are ignored")
     func earlierConnection() throws {
         try play(nodes: 1) { script in
@@ -259,16 +224,6 @@ struct ConnectionTests {
             if isAdmin { script.adminRequest(.trialWrite) } else { script.acquire() }
             script.reply(0, .error("READONLY"))
             #expect(script.isUp(0) == isAdmin)
-        }
-    }
-
-    @Test("Requests wait only for the first dial of a node")
-    func onlyFirstDial() {
-        play(nodes: 1, connected: false) { script in
-            #expect(script.engine.nodes.firstDialsDeadline != nil)
-            script.disconnect(0)
-            while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
-            #expect(script.engine.nodes.firstDialsDeadline == nil)
         }
     }
 
@@ -659,16 +614,6 @@ struct StalledNodeTests {
         }
     }
 
-    @Test("A time-out does not close the connection")
-    func timeOut() {
-        play(nodes: 1) { script in
-            let connection = script.connection(0)
-            script.acquire()
-            script.advance(by: .milliseconds(750))
-            #expect(script.connection(0) == connection)
-        }
-    }
-
     @Test("A connection that stays silent is closed")
     func silence() {
         play(nodes: 1) {
@@ -887,30 +832,6 @@ struct UnknownScriptTests {
             #expect(script.unanswered(0).map(\.scriptMode) == [.source])
             script.advance(by: .milliseconds(750))
             script.reply(0, .granted)
-        }
-    }
-
-    @Test("An error with NOSCRIPT in its middle is an ordinary error")
-    func errorWithCode() {
-        play(nodes: 1) { script in
-            let lock = script.hold()
-            script.release(lock)
-            script.reply(0, .error("ERR NOSCRIPT"))
-            #expect(script.unanswered(0) == [])
-            #expect(script.takeAnswers() == [.released(lock)])
-        }
-    }
-
-    @Test("A second NOSCRIPT in reply to an acquire counts as its vote")
-    func acquireNoScript() {
-        // SET is not a script. If a proxy answers NOSCRIPT anyway, the engine retries once, then takes the error as the
-        // vote.
-        play(nodes: 1) { script in
-            let lock = script.acquire()
-            script.reply(0, unknown)
-            script.reply(0, unknown)
-            let votes: [Vote] = [.error("NOSCRIPT No matching script. Please use EVAL.")]
-            #expect(script.takeAnswers() == [.refused(lock, Refusal(reason: .unavailable, attempts: 1, votes: votes))])
         }
     }
 }

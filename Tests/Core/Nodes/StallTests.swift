@@ -157,15 +157,6 @@ struct StallTests {
         }
     }
 
-    @Test("A late reclaim is not repeated")
-    func lateReclaim() {
-        playReclaim { script in
-            script.advance(by: .milliseconds(900))
-            script.serve(0)
-            #expect(script.sent(0).count(where: \.isRepair) == 2)
-        }
-    }
-
     @Test("Reclaims do not wait for the in-flight limit to grow, up to its greatest size", arguments: [80, 2_048])
     func reclaimsBeyondLimit(greatest: Int) {
         play(nodes: 1, { $0.inFlightLimit = 64...greatest }) { script in

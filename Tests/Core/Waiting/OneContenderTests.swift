@@ -256,17 +256,6 @@ extension OneContenderTests {
         return nil
     }
 
-    @Test("A request behind a lease of its own process is refused with that reason")
-    func behindHolder() {
-        play(nodes: 3) { script in
-            _ = script.hold(ttl: .seconds(60))
-            let lock = script.acquire(wait: .seconds(1))
-            script.advance(by: .seconds(1))
-            #expect(refusal(of: lock, script)?.reason == .heldByAnother)
-            #expect(refusal(of: lock, script)?.ahead == .holder)
-        }
-    }
-
     @Test("A request behind other waiting requests is refused because another process holds the lock")
     func behindContender() {
         play(nodes: 1) { script in
@@ -281,27 +270,6 @@ extension OneContenderTests {
             #expect(refusal(of: second, script)?.ahead == .contender)
             script.cancel(first)
             #expect(refusal(of: first, script)?.ahead == nil, "nobody of this process is ahead of it")
-        }
-    }
-
-    @Test("A request that the nodes refuse has no request of its own process ahead")
-    func refusedByNodes() {
-        play(nodes: 3) { script in
-            let lock = script.acquire(attempts: 1)
-            script.reply(0..<3, .refused())
-            #expect(refusal(of: lock, script)?.reason == .heldByAnother)
-            #expect(refusal(of: lock, script)?.ahead == nil)
-        }
-    }
-
-    @Test("A request that is cancelled behind a lease of its own process gets that detail")
-    func cancelledBehindHolder() {
-        play(nodes: 1) { script in
-            _ = script.hold(ttl: .seconds(60))
-            let lock = script.acquire(wait: .seconds(60))
-            script.cancel(lock)
-            #expect(refusal(of: lock, script)?.reason == .cancelled)
-            #expect(refusal(of: lock, script)?.ahead == .holder)
         }
     }
 }

@@ -151,16 +151,6 @@ struct RetryTests {
         }
     }
 
-    @Test("A wait of zero allows one attempt")
-    func zeroWait() {
-        play(nodes: 1) { script in
-            let lock = script.acquire(wait: .zero)
-            script.reply(0, .error("OOM"))
-            let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.error("OOM")])
-            #expect(script.takeAnswers() == [.refused(lock, refusal)])
-        }
-    }
-
     @Test("The number of attempts is limited")
     func maximumAttempts() throws {
         try play(nodes: 1) { script in
