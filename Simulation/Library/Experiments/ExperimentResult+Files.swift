@@ -91,7 +91,7 @@ extension ExperimentResult {
                 \(body.joined(separator: "\n"))
                 </table>
                 <p>\(Markup.escaped(caption))</p>
-                <p class="help">Rows in bold red had two holders. A timeline shows one run of its row, reduced to the faults that matter. The bars in the charts are
+                <p class="help">Rows with two holders, if any, are in bold red. A timeline shows one run of its row, reduced to the faults that matter. The bars in the charts are
                 95 % confidence intervals. <a href="results.csv">results.csv</a> has all figures.</p>
                 <ul>\(Markup.elements("li", texts: series.compactMap(\.constant)))</ul>
                 \(charts.map { "<img src=\"\($0.name)\" alt=\"\($0.name.dropLast(4))\">" }.joined(separator: "\n"))

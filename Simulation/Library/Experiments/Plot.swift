@@ -18,7 +18,12 @@ struct Plot {
     var overlaps: Set<Int> = []
 
     /// Whether each step of the vertical scale is a factor of ten. Lower values are drawn at its bottom.
-    private var isLogarithmic: Bool { Self.isWide(values.compactMap { $0?.value }) }
+    private var isLogarithmic: Bool {
+        let means = values.compactMap { $0?.value }
+        // A mean that is next to nothing, such as 1 ms beside a minute, is as good as zero.
+        let least = means.reduce(0, max) / 10_000
+        return Self.isWide(means.filter { $0 >= least })
+    }
     /// Whether the points are on a scale. If they are only cases, no line joins them.
     private var isOrdered: Bool { horizontal.numbers != nil }
     private var width: Double { max(430, Double(ticks.count) * ticks.map(Self.width).reduce(0, max)) }
