@@ -63,7 +63,8 @@ struct DescriptionLines {
         do { return try body(description()) } catch let error as UsageError {
             guard let file, !causes(error, linesOfFile: 0) else { throw error }
             // An option can invalidate a line that is right in the file by itself.
-            let options = given.isEmpty ? "" : "with \(given.map { "--" + $0.name }.joined(separator: ", ")): "
+            let isFileWrong = given.isEmpty || causes(error, own.map(\.line))
+            let options = isFileWrong ? "" : "with \(given.map { "--" + $0.name }.joined(separator: ", ")): "
             throw UsageError("\(options)\(file)\(lineNumber(of: error).map { ":\($0)" } ?? ""): \(error)")
         }
     }
@@ -81,7 +82,11 @@ struct DescriptionLines {
     }
 
     private func causes(_ mistake: UsageError, linesOfFile count: Int) -> Bool {
-        let lines = (own.prefix(count).map(\.line) + given).filter { !Self.ofExperiments.contains($0.name) }
+        causes(mistake, own.prefix(count).map(\.line) + given)
+    }
+
+    private func causes(_ mistake: UsageError, _ lines: [RunDescription.Line]) -> Bool {
+        let lines = lines.filter { !Self.ofExperiments.contains($0.name) }
         do { _ = try RunDescription(lines).plan() } catch { return "\(error)" == mistake.description }
         return false
     }
