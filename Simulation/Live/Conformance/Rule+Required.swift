@@ -301,7 +301,9 @@ extension Rule {
                     return Mistake(
                         "client \(request.client) did not get the lock, and left its key on \(node: left.node)"
                             + (request.client == 4 ? ", whose reply was lost" : ""),
-                        lock: left.lock, at: left.from)
+                        lock: left.lock, at: left.from,
+                        breaking:
+                            "a failed attempt must release its keys, on a new connection if the old ones were reset")
                 }
             }
             return nil
