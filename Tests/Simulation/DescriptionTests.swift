@@ -264,8 +264,8 @@ struct DescriptionTests {
     func lineNumber(command: String, mistake: String) async throws {
         let simulator = try Simulator()
         try simulator.folder.write("# A comment\n\nnodes 3\n\(mistake)\nduration 5s\n", to: "a.sim")
-        let outcome = try await simulator("\(command) a.sim")
-        #expect(outcome.text.contains("a.sim:4: "), "\(outcome.text)")
+        let outcome = try await simulator("\(command) a.sim --seed 3")
+        #expect(outcome.text.contains("a.sim:4: ") && !outcome.text.contains("with --seed"), "\(outcome.text)")
     }
 
     @Test("a step that a client cannot follow is reported")
