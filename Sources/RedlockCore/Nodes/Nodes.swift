@@ -136,29 +136,26 @@ extension Nodes {
     /// So a slow minority does not set the pace, and an outage is reported at once.
     ///
     /// - Parameters:
-    ///   - waitsForStalled: Whether to wait for stalled and unconfirmed nodes too. Otherwise one stall would fail a whole backlog.
+    ///   - waitsForStalled: Whether to wait for stalled and unconfirmed nodes even if no node is full. Otherwise one stall would fail a whole backlog.
     ///   - isRenewal: See ``Node/isFull(forRenewal:)``.
     func hasCapacity(at context: borrowing Context, waitsForStalled: Bool, isRenewal: Bool = false) -> Bool {
         if !waitsForStalled, all.allSatisfy({ nodes[$0].waitingCount < nodes[$0].limit.size }) { return true }
-        var worthWaitingFor = all
+        var present = all
         var busy = NodeSet()
         for node in all {
-            let isFull = nodes[node].isFull(forRenewal: isRenewal)
             switch nodes[node].availability(at: context).status {
-            case .down, .alias: worthWaitingFor.remove(node)
+            case .down, .alias: present.remove(node)
             case _ where nodes[node].awaitsReclaims(at: context):
                 // All reclaims must arrive within the quarantine, so they cannot wait for the limit to grow.
                 busy[node] = nodes[node].waitingCount >= context.policy.inFlightLimit.upperBound
-            case .stalled, .silent:
-                worthWaitingFor[node] = isFull || waitsForStalled
-                busy.insert(node)
+            case .stalled, .silent: busy.insert(node)
             case .ready, .starting:
                 // An attempt would use up its time in the node's queue.
-                busy[node] = isFull || waitsForStalled && !nodes[node].queued.isEmpty
+                busy[node] = nodes[node].isFull(forRenewal: isRenewal) || waitsForStalled && !nodes[node].queued.isEmpty
             }
         }
-        let free = worthWaitingFor.subtracting(busy)
-        return context.policy.quorum.isMet(by: free) || !context.policy.quorum.isMet(by: worthWaitingFor)
+        let free = present.subtracting(busy)
+        return context.policy.quorum.isMet(by: free) || !context.policy.quorum.isMet(by: present)
     }
 
     /// The votes of an attempt or a renewal that was never sent, because too few nodes had capacity.
