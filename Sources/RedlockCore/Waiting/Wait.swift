@@ -314,11 +314,13 @@ extension Requests {
     /// Moves the deadlines of requests by their ``Interruption``. Call it when the availability of a node has changed.
     mutating func updateInterruptions(_ effects: borrowing Effects) {
         for index in locks.used where locks[index].machine.isUndecided && ahead(of: index) != .holder {
+            let before = locks[index].request.deadline
             locks[index].updateInterruption(effects)
             let deadline = locks[index].request.deadline
             switch locks[index].wait {
             case .overdue: locks[index].wait = .queued
-            case .backoff: locks[index].wait.shorten(to: deadline)
+            // A pause after split votes may outlast the deadline, so only a deadline that has moved back shortens it.
+            case .backoff where deadline < before: locks[index].wait.shorten(to: deadline)
             default: break
             }
         }

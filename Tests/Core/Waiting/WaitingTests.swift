@@ -631,6 +631,21 @@ struct WaitingTests {
             #expect(script.refusal(of: lock) == nil && script.asked[0] == before)
         }
     }
+
+    @Test("The loss of one node of three does not end the pause after split votes, even if the request does not wait")
+    func nodeLostAfterSplit() {
+        play { script in
+            script.acquire()
+            for _ in 1...2 {
+                script.pause(for: .milliseconds(100))
+                script.refuseAll { .refused(milliseconds: 60_000, owner: OwnerID(number: UInt64($0))) }
+            }
+            let before = script.asked[0]
+            script.disconnect(2)
+            script.advance(by: .zero)
+            #expect(script.asked[0] == before)
+        }
+    }
 }
 
 extension Script {
