@@ -101,6 +101,7 @@ extension NodeFactsReader {
         facts.isReplica = info["role"] == "slave" || info["role"] == "replica"
         let hasRole = facts.isReplica || info["role"] == "master"
         facts.name = word(info["run_id"])
+        facts.uptime = info["uptime_in_seconds"].flatMap { Int32($0) }.map { .seconds(Int64($0)) }
         guard let process = facts.name, hasRole else {
             facts.hidden = facts.hidden ?? "INFO lacks \(hasRole ? "run_id" : "role")"
             return

@@ -5,6 +5,8 @@ package struct NodeFacts: Hashable, Sendable {
     package var name: String?
     /// A word that changes whenever the server may have lost writes: for Redis at a restart and at a promotion.
     package var incarnation: String?
+    /// For how long the server's process has been running, to within 1 s.
+    package var uptime: Nanoseconds?
     /// Nil if the server does not show its replicas to this user.
     package var replicas: Replicas?
     /// Whether Sentinels may be replacing the server by a replica that it does not list.

@@ -41,8 +41,7 @@ struct RecentWriteTests {
             script.run(for: .milliseconds(500))
             #expect(!script.isClosed)
             if failsOver { script[server: 0] = Script.Server(name: "replica") }
-            // The successor has no replica yet either.
-            script.run(for: .milliseconds(failsOver ? 4_500 : 2_500))
+            script.run(for: .milliseconds(2_500))
             #expect(script.isClosed && script.hasKey(0) == !failsOver)
         }
     }

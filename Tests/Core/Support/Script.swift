@@ -83,6 +83,7 @@ final class Script {
         var isReplica = false
         var evictionPolicy: String?
         var replicas: NodeFacts.Replicas?
+        var uptime: Nanoseconds?
     }
 
     private struct Account {
@@ -341,6 +342,7 @@ extension Script {
             clock: Nanoseconds(now.nanoseconds) + nodes[node].clockOffset, record: server.record)
         facts.evictionPolicy = server.evictionPolicy
         facts.replicas = server.replicas
+        facts.uptime = server.uptime
         return .server(facts)
     }
 

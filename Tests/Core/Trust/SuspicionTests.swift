@@ -94,9 +94,23 @@ struct SuspicionTests {
     @Test("A replica that is gone after a restart of the server is a reason for two minutes too")
     func restart() {
         play(replicas: Replicas(following: 1)) { script in
-            script.replace(0, by: Script.Server(name: "restarted", replicas: Replicas(following: 0)))
+            script.replace(
+                0, by: Script.Server(name: "restarted", replicas: Replicas(following: 0), uptime: .seconds(1)))
             #expect(suspects(script))
             script.run(for: .seconds(120))
+            #expect(!suspects(script))
+        }
+    }
+
+    @Test(
+        "The replicas of an earlier server are no reason to suspect its successor",
+        arguments: [nil, Nanoseconds.seconds(60)])
+    func successor(uptime: Nanoseconds?) {
+        play(replicas: Replicas(following: 1)) { script in
+            script.disconnect(0)
+            script[server: 0] = Script.Server(
+                name: "replica", isPromoted: true, replicas: Replicas(following: 0), uptime: uptime)
+            script.run(for: .seconds(2))
             #expect(!suspects(script))
         }
     }

@@ -19,9 +19,10 @@ struct NodeFactsReaderTests {
 
     @Test("INFO, TIME and the record give the facts of a server")
     func readFacts() throws {
-        let expected = NodeFacts(
+        var expected = NodeFacts(
             name: "a", incarnation: "a", clock: .microseconds(1_700_000_000_000_005),
             record: "text")
+        expected.uptime = .seconds(18)
         #expect(try facts(Self.primary + "master_replid2:0000\r\n", record: .text("text")) == expected)
     }
 

@@ -56,6 +56,13 @@ struct Confirmation: Sendable {
         confirmedAt = max(confirmedAt, instant)
     }
 
+    /// A successor starts its own count of replicas. A server that has started since the last confirmation may be the old one after a
+    /// restart, and its replica may have been promoted meanwhile.
+    mutating func observeNewServer(uptime: Nanoseconds?, at now: Instant) {
+        if let uptime, confirmedAt < now - uptime + .seconds(1) { return }
+        replicas = ReplicaWatch()
+    }
+
     /// Takes the replicas of a handshake or a probe. A server that hides its replicas lists none.
     mutating func observe(_ facts: NodeFacts, askedAt: Instant) {
         let isSuspect = replicas.observe(facts.replicas ?? .init(following: 0), askedAt: askedAt, reachedAt: reachedAt)

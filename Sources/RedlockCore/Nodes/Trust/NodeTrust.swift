@@ -107,6 +107,9 @@ struct NodeTrust: Sendable {
         let record = memory.observe(
             facts, isHandshake: isHandshake, askedAt: askedAt, lastContact: confirmation.reachedAt, at: batch.context)
         if memory.loss != before.loss { beginQuarantine(after: before, into: &batch) }
+        if let incarnation = facts.incarnation, let earlier = before.seen?.incarnation, incarnation != earlier {
+            confirmation.observeNewServer(uptime: facts.uptime, at: batch.now)
+        }
         confirmation.observe(facts, askedAt: askedAt)
         if let policy = facts.evictionPolicy {
             warn(.eviction, report: .evicts(node: node, policy: policy), into: &batch)
