@@ -185,7 +185,9 @@ extension EventLog {
     func waiting(_ delay: Supervisor.Delay, members: [Descendants.Member], signalsAll: Bool) {
         let names = members.filter { !$0.hasEnded }.map { "\($0)" + ($0.isStopped ? " stopped" : "") }
         let list = names.isEmpty ? "" : ": \(names.joined(separator: ", ").excerpt(120))"
-        let descendants = "the command has ended; waiting for its descendants\(list)"
+        let descendants =
+            "the command has ended; waiting for its descendants"
+            + (names.isEmpty ? ", which redlock cannot see here" : list)
         let advice =
             signalsAll
             ? ""

@@ -46,7 +46,7 @@ struct DescendantTests {
             "exec \(sandbox) $RUN -v r -- bash -c 'set -m; sleep 600 >/dev/null 2>&1 & echo worker $!'")
         let worker = try await worker(of: program)
         await program.skip(to: "command ended")
-        #expect(await program.readLine()?.contains("waiting") == true && cluster.hasKey("r"))
+        #expect(await program.readLine()?.contains("cannot see") == true && cluster.hasKey("r"))
         kill(worker, SIGKILL)
         await program.expect(exit: 0)
     }
