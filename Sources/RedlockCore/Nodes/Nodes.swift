@@ -61,7 +61,8 @@ struct Nodes: Sendable {
     /// Sends a command to the nodes that can be asked. Returns the votes of the others. The caller counts those once all
     /// nodes have been asked, so that no decision comes before a send.
     ///
-    /// A release is kept for nodes that cannot be reached. They are neither asked nor failed.
+    /// A release is kept for nodes that cannot be reached. They are neither asked nor failed. A node that queues the command behind a
+    /// stall counts as failed, although it is sent the command later.
     @discardableResult
     mutating func broadcast(
         _ command: Command, to targets: NodeSet, purpose: Purpose, for workload: Workload = .request,

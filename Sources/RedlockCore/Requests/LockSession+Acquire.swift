@@ -28,6 +28,8 @@ extension LockSession {
         precondition(request.maximumAttempts == 1, "an adoption must have exactly one attempt")
         self.adoption = adoption
         machine.beginAttempt(as: adoption.ownerID, at: effects.context)
+        // The previous holder may have set the key on any node, also on one that cannot be asked now.
+        machine.recordSent(to: effects.nodes.all)
         var command = command(.extend(milliseconds: request.ttl.millisecondsRoundedUp))
         // On a slow node, the only attempt has no time to load the script in a second round trip.
         command.scriptMode = .source

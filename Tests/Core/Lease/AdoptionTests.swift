@@ -60,6 +60,22 @@ struct AdoptionTests {
         }
     }
 
+    @Test("An adopted lease is also released on a node that was stalled at the adoption")
+    func stalledNode() throws {
+        try play { script in
+            let ownerID = try detached(script)
+            script.adminRequest(.trialWrite)
+            for node in 1...2 { script.serve(node) }
+            script.advance(by: .seconds(1))
+            let lock = script.adopt(ownerID)
+            script.run()
+            #expect(isGranted(lock, script))
+            script.release(lock)
+            script.run()
+            #expect((0..<3).allSatisfy { !script.hasKey($0) })
+        }
+    }
+
     @Test("adoption fails if the lease has expired or another client holds the lock, and changes no key")
     func tooLate() throws {
         try play { script in
