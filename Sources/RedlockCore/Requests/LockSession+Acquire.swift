@@ -39,6 +39,7 @@ extension LockSession {
     /// Fails an attempt that the ``Backlog`` could not admit in time. It asks no node.
     mutating func failWithoutCapacity(effects: inout Effects) -> Outcome? {
         machine.beginAttempt(as: effects.newOwnerID(), at: effects.context)
+        refusals.beginAttempt()
         return recordFailures(effects.nodes.failuresWithoutCapacity(at: effects.context), effects: &effects)
     }
 
