@@ -3,8 +3,8 @@
 ///                  behind another request           its deadline passes
 ///     arrival ─────────────────────────────▶ queued ────────────────────▶ overdue
 ///        │                                    │  ▲  ◀────────────────────    │
-///        │ first for its resource    its turn │  │   an outage moves the     │ its turn
-///        │                                    │  │   deadline                │
+///        │ first for its resource    its turn │  │   a node comes or goes    │ its turn
+///        │                                    │  │                           │
 ///        │    ┌───────────────────────────────┴──┼───────────────────────────┘
 ///        │    │                                  │ a companion's attempt fails
 ///        ▼    ▼      the nodes have capacity     │
@@ -146,7 +146,7 @@ extension Requests {
 extension Requests {
     /// Gives their turns to the requests that ``Waiting`` has chosen.
     ///
-    /// A turn can lead to further turns, as when an attempt fails at once. They join this loop. Nothing below it may call it again, or the
+    /// A turn can lead to further turns, as when an attempt fails at once. They join this loop. Only `applyChanges` may call it, or the
     /// stack would grow with the length of the queue.
     mutating func takeTurns(effects: inout Effects) {
         while let (index, turn) = waiting.nextTurn() {

@@ -56,9 +56,10 @@ struct Confirmation: Sendable {
         confirmedAt = max(confirmedAt, instant)
     }
 
-    /// A successor starts its own count of replicas. A server that has started since the last confirmation may be the old one after a
-    /// restart, and its replica may have been promoted meanwhile.
+    /// A successor starts its own count of replicas. A server that has started since the last confirmation keeps the count: it may be the
+    /// old one after a restart, whose replica was promoted meanwhile. One that reports no uptime is taken for a successor.
     mutating func observeNewServer(uptime: Nanoseconds?, at now: Instant) {
+        // The uptime is exact only to a second.
         if let uptime, confirmedAt < now - uptime + .seconds(1) { return }
         replicas = ReplicaWatch()
     }

@@ -3,7 +3,7 @@
 /// A replica stops following its primary before it takes over. But replicas also stop for good, and a client that suspected a failover
 /// from then on would depend on new connections forever. The rule: *suspect a failover while a replica that the node has listed lags or
 /// is gone. Stop when it follows again, or when a dial still reaches the server two minutes later.* By then, a failover would have moved
-/// the address. The count outlives a restart of the server, but not a failover.
+/// the address. See ``Confirmation/observeNewServer(uptime:at:)`` for what follows a restart or a failover.
 ///
 /// For example, the only replica is shut down at 10 s. The dial at 130 s reaches the same server, which ends the suspicion. If dials fail
 /// from 20 s on, the client may be cut off with an old primary, and the suspicion lasts.
