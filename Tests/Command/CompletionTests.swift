@@ -41,14 +41,14 @@ struct CompletionTests {
         #expect(try await bash(["redlock-sim", "run", "--workload", "l"]) == ["leader"])
         // bash splits --workload=l into these words.
         #expect(try await bash(["redlock-sim", "run", "--workload", "=", "l"]) == ["leader"])
-        #expect(try await bash(["redlock-sim", "mutants", "late-rec"]) == ["late-reclaim"])
+        #expect(try await bash(["redlock-sim", "check", "clean"]) == ["cleanup"])
     }
 
     @Test("bash completes files where files are expected, and a command after --")
     func bashFiles() async throws {
         #expect(try await bash(["redlock-sim", "run", "--json", "/etc/passw"]).contains("/etc/passwd"))
         #expect(try await bash(["redlock-sim", "run", "/etc/passw"]).contains("/etc/passwd"))
-        #expect(try await bash(["redlock-sim", "sweep", "--save", "/us"]) == ["/usr"])
+        #expect(try await bash(["redlock-sim", "run", "--save", "/us"]) == ["/usr"])
         #expect(try await bash(["redlock", "run", "r", "--", "printen"]).contains("printenv"))
         #expect(try await bash(["redlock", "run", "r", "--", "cat", "/etc/passw"]).contains("/etc/passwd"))
     }
@@ -64,7 +64,7 @@ struct CompletionTests {
             ("redlock completion ", ["bash", "fish", "zsh"]), ("redlock run -w", [help("wait")]),
             ("redlock run -v -", [help("conflict-exit-code")]), ("redlock run r -- printe", ["printenv"]),
             ("redlock-sim run --workload ", ["leader", "requests"]),
-            ("redlock-sim mutants late-rec", ["late-reclaim"]),
+            ("redlock-sim check clean", ["cleanup"]),
         ])
     func zsh(_ line: String, _ shown: [String]) async throws {
         let script = """
@@ -118,7 +118,7 @@ struct CompletionTests {
         let workloads = try await fish("redlock-sim run --workload lea")
         #expect(workloads.count == 1 && workloads[0].hasPrefix("leader"))
         #expect(try await fish("redlock-sim run --workload=lea").first?.hasPrefix("--workload=leader") == true)
-        #expect(try await fish("redlock-sim mutants late-rec") == ["late-reclaim"])
+        #expect(try await fish("redlock-sim check clean") == ["cleanup"])
     }
 
     @Test(
@@ -127,7 +127,7 @@ struct CompletionTests {
     func fishFiles() async throws {
         #expect(try await fish("redlock-sim run --json /etc/passw").contains("/etc/passwd"))
         #expect(try await fish("redlock-sim run /etc/passw").contains("/etc/passwd"))
-        #expect(try await fish("redlock-sim sweep --save /us").contains { $0.hasPrefix("/usr/") })
+        #expect(try await fish("redlock-sim run --save /us").contains { $0.hasPrefix("/usr/") })
         #expect(try await fish("redlock run --node /etc/passw") == [])
         #expect(try await fish("redlock run r -- printen").contains { $0.hasPrefix("printenv") })
         #expect(try await fish("redlock run r -- cat /etc/passw").contains("/etc/passwd"))
