@@ -19,8 +19,10 @@ struct BenchCommandTests {
     func quick() async throws {
         let json = try await bench("--quick", "--time", "30ms", "--leases", "200", "--json")
         #expect(json.status == .exited(0), "\(json.lines)")
-        let object = try #require(json.lines.first)
-        #expect(json.lines.count == 1)
+        // The benchmarks keep the default configuration, which logs the faults that they cause.
+        let output = json.lines.filter { !$0.hasPrefix("redlock: ") }
+        let object = try #require(output.first)
+        #expect(output.count == 1)
         #expect(object.hasPrefix("{\"schema\":\"redlock-bench\",\"version\":2,"))
         for benchCase in ["one-node", "one-node-plain", "one-node-delay", "healthy", "hung"] {
             #expect(object.contains("{\"case\":\"\(benchCase)\",\"callers\":1,"))
