@@ -87,7 +87,7 @@ struct GrantQuorum: Sendable {
     /// Whether the grants of confirmed servers are enough.
     func isConfirmed(_ tally: Tally) -> Bool {
         let doubtful = tally.granted.intersection(unconfirmed)
-        return isMet(by: tally.granted.subtracting(doubtful), failed: tally.failed.union(doubtful))
+        return doubtful.isEmpty || isMet(by: tally.granted.subtracting(doubtful), failed: tally.failed.union(doubtful))
     }
 
     /// Whether these nodes can win an attempt while all others are away.
