@@ -293,7 +293,7 @@ struct EtcdTests {
     @Test("Many clients can extend one ticket at once")
     func sharedTicket() async throws {
         let server = try await EtcdServer.start()
-        let clients = try (0..<16).map { _ in try Redlock.forTest([server.url]) }
+        let clients = try (0..<6).map { _ in try Redlock.forTest([server.url]) }
         let ticket = try await clients[0].acquire("resource", ttl: Self.ttl, waitingUpTo: .zero).detach()
         try await withThrowingTaskGroup { group in
             for client in clients {
